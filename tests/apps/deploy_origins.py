@@ -52,7 +52,6 @@ def whitenoise(port):
         STATIC_URL="/static/",
         WHITENOISE_AUTOREFRESH=True,
         WHITENOISE_IMMUTABLE_FILE_TEST=HASH.pattern,
-        WHITENOISE_INDEX_FILE=True,
         WHITENOISE_ROOT=Path.cwd() / "current",
     )
     execute_from_command_line(["django", "runserver", "--noreload", f"127.0.0.1:{port}"])

@@ -17,20 +17,21 @@ const SHOAL: &str = env!("CARGO_BIN_EXE_shoal");
 
 #[test]
 fn open_tabs_and_deltas_behind_nginx() {
-    deploy("nginx");
+    deploy("nginx", "");
 }
 
 #[test]
 fn open_tabs_and_deltas_behind_whitenoise() {
-    deploy("whitenoise");
+    deploy("whitenoise", "");
 }
 
 #[test]
 fn open_tabs_and_deltas_behind_a_server_without_cache_control() {
-    deploy("files");
+    // As the guide advises: without `immutable`, nine of the 202 names count as pages.
+    deploy("files", "versioned_files = ['/static/*']");
 }
 
-fn deploy(kind: &str) {
+fn deploy(kind: &str, keys: &str) {
     let tools = [
         "app-tools/bin/python",
         "deploy-tools/bin/python",
@@ -55,7 +56,7 @@ fn deploy(kind: &str) {
             LocalMesh::start(directory, Path::new(SHOAL), &stage::long_timeouts(specs), &[])
                 .await?;
         met(&mesh).await?;
-        route::apply_site(&mesh, origin, "preset = 'spa'", directory).await?;
+        route::apply_site(&mesh, origin, &format!("preset = 'spa'\n{keys}"), directory).await?;
         let urls = [mesh.nodes[2].http, mesh.nodes[1].http, mesh.nodes[0].admin]
             .map(|it| format!("http://{it}"));
         let arguments = [&urls[..], &[SHOAL.to_owned()]].concat();

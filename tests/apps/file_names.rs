@@ -41,7 +41,7 @@ fn hashed_names_are_versioned_and_written_ones_are_pages() {
         }
         // The most errors in 1,000 files, without `immutable` and with it.
         for (directories, is_hashed, limits) in
-            [(&BUNDLED[..], true, [170, 35]), (&WRITTEN, false, [0, 1])]
+            [(&BUNDLED[..], true, [120, 20]), (&WRITTEN, false, [0, 1])]
         {
             let mut paths = BTreeSet::new();
             for directory in directories {

@@ -281,6 +281,7 @@ impl Fetch<'_> {
             let role = self.role(entry);
             keep::fetched(self.world, self.request, key, entry, role, readers, is_stale);
             self.drop_replaced(key, entry);
+            self.spare_replaced(entry);
             self.replicate(key, entry, &opening);
         }
         self.writer.complete_with(opening, Loan::of(&self.world.host, entry));

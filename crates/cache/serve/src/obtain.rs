@@ -101,7 +101,8 @@ pub fn probe(world: &World, request: &CacheRequest, account: &mut Account) -> Pr
 /// Whether no further look-up and no fetch can find a copy for `request`.
 pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) -> bool {
     request.may_pass
-        && (uncacheable::is_known(world, request, found.key) || request.must_go_as_sent())
+        && (uncacheable::is_known(world, request, found.key) && !request.may_be_versioned()
+            || request.must_go_as_sent())
         && found.copy.is_none()
         && !found.is_on_disk(world)
         && !request.directives().only_if_cached
@@ -260,7 +261,10 @@ impl Context<'_> {
         }
         limits::check_miss(world, request.miss_limits.as_ref(), account)?;
         let is_uncacheable = uncacheable::is_known(world, request, found.key);
-        if request.must_go_as_sent() || is_uncacheable && request.may_pass {
+        // Only a fill finds a file that is kept.
+        if request.must_go_as_sent()
+            || is_uncacheable && request.may_pass && !request.may_be_versioned()
+        {
             return Ok(Step::Pass);
         }
         if is_uncacheable {

@@ -164,10 +164,11 @@ mod tests {
             "/app.0a1b2c3d.js",
             "/chunk-5BK2QXZT.js",
             "/chunks/B2Gpw_fT.js",
+            "/_nuxt/DhOdXL36.js",
             "/_next/static/id/_buildManifest.js",
         ];
         let possible =
-            ["/app.20260101.js", "/_nuxt/DhOdXL36.js", "/_nuxt/a372e58.js", "/a.IE9fixes.css"];
+            ["/app.20260101.js", "/app.i18nInit.js", "/_nuxt/a372e58.js", "/a.IE9fixes.css"];
         let words = [
             "/assets/page-Settings.js",
             "/Control.Geocoder.js",

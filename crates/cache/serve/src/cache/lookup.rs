@@ -337,6 +337,7 @@ fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) 
     let head = &copy.object.head;
     *copy.object.attributes == *request.resolved.kept
         && !policy.is_disabled()
+        && !(request.headers.metadata.is_background && wants_keepable(&copy.object, request))
         && (!copy.sets_cookie() || policy.set_cookie == SetCookie::Share)
         && (request.accepts(head.status, fields) || is_for_any_origin(&copy.object))
         && !request.distrusts(head.status, || Cow::Owned(head.headers.unpack()))
@@ -346,4 +347,12 @@ fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) 
 #[cold]
 fn is_for_any_origin(object: &model::Object) -> bool {
     object.tags.is_versioned() && caching::kept::allows_any_origin(&object.head.headers.unpack())
+}
+
+/// Whether a request that warms the cache would get a copy that can be kept, unlike `object`.
+#[cold]
+fn wants_keepable(object: &model::Object, request: &CacheRequest) -> bool {
+    object.tags.is_versioned()
+        && !request.has_credentials()
+        && caching::has_added_tag(&object.head.headers.unpack(), model::tag::CREDENTIALED)
 }

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use caching::Ranged;
-use caching::slot::Accepted;
-use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, IF_RANGE, ORIGIN};
+use caching::slot::{Accepted, Slot};
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, IF_RANGE, ORIGIN, RANGE};
 use http::{HeaderMap, HeaderName, StatusCode};
 use model::fields::stored;
 use model::object::Head;
@@ -23,7 +23,7 @@ impl CacheRequest {
     pub(crate) fn variant_with(&self, fields: &[HeaderName], head: &Head) -> CacheKey {
         let slot = (head.status == StatusCode::OK && self.has_slots(fields))
             .then(|| Accepted::of(&self.headers).slot_of(&head.headers, self.slice.is_some()));
-        match slot.flatten() {
+        match slot.flatten().filter(|slot| self.slots().any(|it| it == *slot)) {
             Some(slot) => slot.key(&self.base_key(fields, &self.headers)),
             None => self.variant_by(fields, &self.headers),
         }
@@ -37,12 +37,21 @@ impl CacheRequest {
     ) -> impl Iterator<Item = CacheKey> + 'a {
         let slots = self.has_slots(fields).then(|| {
             let base = self.base_key(fields, &self.headers);
-            Accepted::of(&self.headers).slots().map(move |slot| slot.key(&base))
+            self.slots().map(move |slot| slot.key(&base))
         });
         let exact = move || self.variant_by(fields, &self.headers);
         // A client that reads ranges stays with the copy that the origin has sent for those.
         let first = (slots.is_some() && self.slice.is_some()).then(exact);
         first.into_iter().chain(slots.into_iter().flatten()).chain(std::iter::once_with(exact))
+    }
+
+    /// For a range, the origin chooses among several codings: the best slot changes as others fill.
+    fn slots(&self) -> impl Iterator<Item = Slot> + use<> {
+        let accepted = Accepted::of(&self.headers);
+        let is_encoded = |slot: &Slot| matches!(slot, Slot::Encoded(_));
+        let is_range = self.slice.is_some() || self.headers.contains_key(RANGE);
+        let is_ambiguous = is_range && accepted.slots().filter(is_encoded).count() > 1;
+        accepted.slots().filter(move |slot| !is_ambiguous || !is_encoded(slot))
     }
 
     /// The request for more of the copy under `key` with `head`. If that is in a slot, the origin

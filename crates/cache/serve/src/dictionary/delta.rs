@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::{Coding, Validators};
+use caching::Coding;
 use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
-use http::header::{CONTENT_LENGTH, DATE};
+use http::header::{CONTENT_LENGTH, DATE, ETAG, LAST_MODIFIED};
 use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::object::Head;
 use model::{CacheKey, LogPosition, Moment, Tier};
@@ -182,12 +182,14 @@ fn encode(
 }
 
 fn edge_key(request: &CacheRequest, head: &Head, bytes: u64, old: &Dictionary) -> CacheKey {
-    // `Date` stands in for the time of the fetch, which is another after a restart.
-    let is_strong = !Validators::strong(&head.headers).is_none();
-    let date = head.headers.get(DATE).filter(|_| !is_strong).map_or(&[][..], |it| it.as_bytes());
+    // These stand in for the time of the fetch, which changes with a 304 or a restart. A weak
+    // validator will do, since the content of a versioned file does not change.
+    let mut stamps =
+        [ETAG, LAST_MODIFIED, DATE].into_iter().filter_map(|name| head.headers.get(name));
+    let stamp = stamps.next().map_or(&[][..], |it| it.as_bytes());
     let head = Head { requested_at: Moment::START, ..head.clone() };
     let version = caching::encoded_key(&request.variant(&head), &head, bytes, Coding::Zstd);
-    CacheKey::of(&[b"dcz", version.as_bytes(), date, &old.available.hash])
+    CacheKey::of(&[b"dcz", version.as_bytes(), stamp, &old.available.hash])
 }
 
 fn owner_key(request: &CacheRequest, wanted: &DeltaRequest) -> CacheKey {

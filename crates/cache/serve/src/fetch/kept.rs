@@ -212,6 +212,17 @@ impl Fetch<'_> {
         drop(self.world.ledger.change(purge, &[], Duration::ZERO));
     }
 
+    /// Saves a copy that can be kept from `entry`, which a viewer with credentials has fetched.
+    pub(super) fn spare_replaced(&self, entry: &Entry) {
+        if let Some(old) = self.stale().filter(|it| is_keepable(it))
+            && entry.copy().is_some_and(|it| it.object.tags.is_versioned())
+            && !is_keepable(entry)
+            && file::keys(self.request).contains(&self.key.key)
+        {
+            keep::spare(self.world, self.request, old);
+        }
+    }
+
     /// Gives a second node a versioned file that is new, is kept from now on, or is good again after
     /// a soft purge.
     pub(super) fn replicate(&self, key: CacheKey, entry: &Entry, opening: &Opening) {

@@ -127,3 +127,12 @@ fn copy_in_another_coding_is_found_at_the_previous_owner() {
     }
     assert_eq!(lab.origin.count(), 1);
 }
+
+#[test]
+fn ranges_of_one_client_keep_their_coding() {
+    let lab = lab(&["br", "gzip"]);
+    for other in [GZIP, SAFARI] {
+        ask(&lab, other);
+        assert_eq!(coding(&lab, &format!("range:bytes=0-1|{CHROME}")), "br");
+    }
+}

@@ -241,3 +241,13 @@ fn new_owner_of_a_delta_does_not_compute_it_again() {
     }
     assert_eq!(computed(&lab), 1);
 }
+
+#[test]
+fn delta_outlasts_a_304_for_a_weak_etag() {
+    let lab = lab(json!({}), YEAR);
+    let new = Reply::new("cache-control:max-age=10|etag:W/\"1\"", &script("new"));
+    lab.origin.by(NEW, move |seen| new.clone().or_not_modified(seen));
+    assert!(gets_delta(&lab, NEW, ""));
+    lab.wait(11);
+    assert_eq!(ask(&lab, NEW, "").header("content-encoding"), "dcz");
+}

@@ -176,3 +176,19 @@ fn gone_for_another_language_purges_the_file() {
     lab.wait(61);
     assert_eq!(ask(&lab, "accept-language:de").status(), 404);
 }
+
+#[test]
+fn viewer_with_a_cookie_gets_the_file_and_does_not_end_its_keeping() {
+    for directives in ["max-age=60", "public, max-age=60"] {
+        let lab = lab();
+        lab.origin.on(SCRIPT, Reply::new(&format!("cache-control:{directives}"), "old"));
+        ask(&lab, "");
+        lab.wait(61);
+        ask(&lab, "cookie:sid=ann");
+        answer_with(&lab, 404);
+        for _ in 0..2 {
+            assert_eq!(ask(&lab, "cookie:sid=ann").body(), "old", "{directives}");
+            lab.wait(61);
+        }
+    }
+}

@@ -7,6 +7,13 @@ use std::ops::Range;
 const HASH_CHARS: usize = 8;
 /// What may stand between the hash and the extension.
 const QUALIFIERS: [&str; 4] = [".lean", ".chunk", ".bundle", ".min"];
+/// Words that look random.
+const ABBREVIATIONS: [&str; 14] = [
+    "a11y", "b2b", "b2c", "e2e", "h264", "i18n", "ie11", "ios", "jquery", "k8s", "l10n", "oauth",
+    "p2p", "utf8",
+];
+/// Where Nuxt and SvelteKit have chunks whose name is only a hash.
+const CHUNK_DIRECTORIES: [&str; 2] = ["/_nuxt/", "/immutable/chunks/"];
 /// For each letter, those that often follow it in English identifiers.
 const FOLLOWERS: [&str; 26] = [
     "bcdfgiklmnprstuvwxy",
@@ -84,13 +91,18 @@ fn of_base64(before: &str, hash: &str) -> Option<Confidence> {
     let is_of_vite = before.rsplit_once('/').is_some_and(|(it, _)| it.ends_with("/assets"));
     let (possible, certain) = match before.as_bytes().last()? {
         b'/' | b'-' | b'.' if !hash.bytes().any(|it| it.is_ascii_uppercase()) => (7, 12),
+        b'/' if CHUNK_DIRECTORIES.iter().any(|it| before.ends_with(it)) => (3, 4),
         b'/' => (4, 7),
         b'-' if is_of_vite => (3, 4),
         b'-' | b'.' => (3, 5),
         _ => return None,
     };
     let is_written = has_locale(hash) || hash.matches(['-', '_']).count() > 1;
+    let lowercase = hash.to_ascii_lowercase();
     Some(match irregularity(hash) {
+        score if score >= possible && ABBREVIATIONS.iter().any(|it| lowercase.contains(it)) => {
+            Confidence::Possible
+        }
         score if score >= certain + 3 * usize::from(is_written) => Confidence::Certain,
         score if score >= possible && !has_locale(hash) => Confidence::Possible,
         _ => Confidence::Unlikely,
