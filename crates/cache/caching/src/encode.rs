@@ -8,7 +8,7 @@
 
 use http::header::{
     ACCEPT_ENCODING, ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG,
-    HeaderName, RANGE, VARY,
+    HeaderName, RANGE,
 };
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::limits::{ENCODED_BYTES_MAX, ENCODED_BYTES_MIN};
@@ -17,7 +17,6 @@ use model::{CacheKey, CachePolicy, object::Head};
 use crate::etag::EntityTag;
 use crate::field;
 use crate::revalidate::Validators;
-use crate::variant::{Vary, vary};
 
 /// A content coding that we can produce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -230,22 +229,6 @@ pub(crate) fn weighted(member: &[u8]) -> Option<(&[u8], u16)> {
     Some((name, weight))
 }
 
-/// Whether `Vary` covers `Accept-Encoding`.
-pub fn varies_by_coding(headers: &HeaderMap) -> bool {
-    match vary(headers) {
-        Vary::None => false,
-        Vary::Any => true,
-        Vary::Fields(fields) => fields.contains(&ACCEPT_ENCODING),
-    }
-}
-
-/// Adds `Accept-Encoding` to `Vary`, unless it is there.
-pub fn add_vary(headers: &mut HeaderMap) {
-    if !varies_by_coding(headers) {
-        headers.append(VARY, HeaderValue::from_static("Accept-Encoding"));
-    }
-}
-
 /// Turns the fields of the uncompressed response into those of the encoded one (RFC 9110 §8.8.3.3).
 /// `Content-Length` is removed; a caller who knows the new length can add it.
 pub fn encode_fields(headers: &mut HeaderMap, coding: Coding) {
@@ -307,6 +290,7 @@ mod tests {
 
     use super::*;
     use crate::testing::fields;
+    use crate::variant::add_vary;
 
     fn all() -> CachePolicy {
         CachePolicy {

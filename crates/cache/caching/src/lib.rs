@@ -36,8 +36,8 @@ mod testing;
 pub use directive::{CacheControl, RequestDirectives, Seconds, targeted};
 pub use downstream::{set_assembled, set_browser_ttl};
 pub use encode::{
-    Coding, Encoding, Unencodable, add_vary, encodable, encode_fields, encode_fields_as,
-    encoded_key, encoding, forbids_transform, negotiate, varies_by_coding,
+    Coding, Encoding, Unencodable, encodable, encode_fields, encode_fields_as, encoded_key,
+    encoding, forbids_transform, negotiate,
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{
@@ -68,4 +68,4 @@ pub use storable::{
 };
 pub use tags::{TAG_FIELDS, add_tag, has_added_tag, is_tag_field, tag_names, tags};
 pub use unstorable::Unstorable;
-pub use variant::{Vary, implicit_vary, selectors, variant_key, vary};
+pub use variant::{Vary, add_vary, implicit_vary, selectors, variant_key, varies_by_coding, vary};

@@ -11,8 +11,8 @@
 
 use std::cmp::Reverse;
 
-use http::HeaderMap;
 use http::header::{ACCEPT_CHARSET, ACCEPT_ENCODING, ACCEPT_LANGUAGE, HeaderName, VARY};
+use http::{HeaderMap, HeaderValue};
 use model::CacheKey;
 use model::fields::stored;
 use model::limits::VARY_FIELDS_MAX;
@@ -45,6 +45,22 @@ pub fn selectors(response: &HeaderMap) -> Vary {
 /// asks the origin finds them; they are stored and travel between tiers, but not to viewers.
 pub fn implicit_vary(response: &HeaderMap) -> Vec<HeaderName> {
     named(stored::implicit_vary(response)).into_fields()
+}
+
+/// Whether `Vary` covers `Accept-Encoding`.
+pub fn varies_by_coding(headers: &HeaderMap) -> bool {
+    match vary(headers) {
+        Vary::None => false,
+        Vary::Any => true,
+        Vary::Fields(fields) => fields.contains(&ACCEPT_ENCODING),
+    }
+}
+
+/// Adds `Accept-Encoding` to `Vary`, unless it is there.
+pub fn add_vary(headers: &mut HeaderMap) {
+    if !varies_by_coding(headers) {
+        headers.append(VARY, HeaderValue::from_static("Accept-Encoding"));
+    }
 }
 
 impl Vary {
@@ -137,7 +153,6 @@ fn preferences<'a>(request: &'a HeaderMap, name: &HeaderName) -> Option<Vec<(u16
 
 #[cfg(test)]
 mod tests {
-    use http::HeaderValue;
     use proptest::prelude::*;
 
     use super::*;
