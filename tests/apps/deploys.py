@@ -118,6 +118,8 @@ def visit(url, other, admin, program):
     for viewer in [tab, other_tab, returning]:
         viewer.runs(OLD)
 
+    # Otherwise both pages may have the same validators.
+    Path("new/index.html").touch()
     Path("next").symlink_to("new")
     os.replace("next", "current")
     assert shoal("purge", "--pages")["level"] == "fenced"
