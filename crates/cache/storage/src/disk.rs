@@ -11,7 +11,6 @@
 
 mod admission;
 mod content;
-mod blocks;
 mod device;
 mod format;
 pub mod fuzzing;

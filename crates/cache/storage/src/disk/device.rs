@@ -10,7 +10,6 @@ use model::limits::BLOCK_BYTES;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev, retry_on_intr};
 
-use crate::disk::blocks::Block;
 use crate::disk::reservation;
 
 /// The name of the file in the directory that the operator gives.
@@ -42,12 +41,11 @@ pub trait Device: Send + Sync + 'static {
 
     /// The same into blocks, as bodies have in memory: a viewer who stalls keeps only some of them.
     fn read_blocks(&self, at: u64, bytes: usize, wait: Wait) -> io::Result<Vec<Bytes>> {
-        let block = |from| Block::take(BLOCK_BYTES.min(bytes - from));
+        let block = |from| vec![0; BLOCK_BYTES.min(bytes - from)];
         let mut blocks: Vec<_> = (0..bytes).step_by(BLOCK_BYTES).map(block).collect();
-        let mut buffers: Vec<_> =
-            blocks.iter_mut().map(|block| IoSliceMut::new(&mut block.0)).collect();
+        let mut buffers: Vec<_> = blocks.iter_mut().map(|block| IoSliceMut::new(block)).collect();
         self.fill(at, &mut buffers, wait)?;
-        Ok(blocks.into_iter().map(Block::freeze).collect())
+        Ok(blocks.into_iter().map(Bytes::from).collect())
     }
 }
 
