@@ -132,7 +132,8 @@ pub fn http3_request(
 /// The priorities that an HTTP/3 control stream gives to responses.
 pub fn http3_control(pieces: &[Bytes]) -> Result<Vec<(u64, u8, bool)>, impl Debug + Eq + use<>> {
     let (mut frames, mut input) = (Frames::default(), Input::default());
-    let (mut is_set, mut priorities) = (false, Vec::new());
+    let mut is_set = false;
+    let mut priorities = Vec::new();
     for piece in pieces {
         input.refill(piece.clone());
         while let Found::Whole(kind, content) =
