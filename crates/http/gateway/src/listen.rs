@@ -153,10 +153,12 @@ impl Listener {
         mut self,
         socket: Option<UdpSocket>,
         congestion: impl ControllerFactory + Send + Sync + 'static,
+        runtime: impl quinn::Runtime,
         secret: &[u8],
     ) -> Result<Listener, GatewayError> {
         let transport = Arc::new(transport(Arc::new(congestion)));
-        let mut quic = QuicListener::open(self.address, socket, &transport, secret);
+        let runtime: Arc<dyn quinn::Runtime> = Arc::new(runtime);
+        let mut quic = QuicListener::open(self.address, socket, &transport, &runtime, secret);
         for _ in 0..PORTS_TRIED {
             if quic.is_ok() || !self.has_chosen_port {
                 break;
@@ -164,7 +166,7 @@ impl Listener {
             // The system chose a port that is free for TCP, and this one is not free for UDP.
             let other = Listener::bind(SocketAddr::new(self.address.ip(), 0))?;
             (self.socket, self.address) = (other.socket, other.address);
-            quic = QuicListener::open(self.address, None, &transport, secret);
+            quic = QuicListener::open(self.address, None, &transport, &runtime, secret);
         }
         Ok(Listener { quic: Some(quic?), ..self })
     }

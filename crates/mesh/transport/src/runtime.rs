@@ -4,6 +4,8 @@
 //! once, and a datagram costs far more than what is in it. This way, the messages of all requests
 //! that are ready leave together. Nothing waits for a timer: an idle node sends at once.
 
+mod coalescing;
+
 use std::io;
 use std::net::UdpSocket;
 use std::pin::Pin;
@@ -15,6 +17,8 @@ use futures_util::{pending, poll};
 use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime};
 use tokio::task::yield_now;
 
+use coalescing::CoalescingSocket;
+
 /// An answer passes through several tasks, so a woken one waits for up to so many turns.
 const TURNS_MAX: usize = 3;
 /// It waits for no further turn after so long, or a busy node would send large bodies slowly.
@@ -22,14 +26,27 @@ const DELAY_MAX: Duration = Duration::from_micros(200);
 
 /// The runtime.
 #[derive(Debug)]
-pub(crate) struct Batching;
+pub struct Batching;
 
 impl Runtime for Batching {
     fn spawn(&self, mut task: BoxFuture<'static, ()>) {
         // quinn ends its tasks when their connection or endpoint is dropped.
         tokio::spawn(async move {
-            while poll!(task.as_mut()).is_pending() {
-                pending!();
+            loop {
+                let mut state = poll!(task.as_mut());
+                // quinn yields after twenty datagrams.
+                if state.is_pending() && coalescing::is_half_full() {
+                    state = poll!(task.as_mut());
+                }
+                match coalescing::flush() {
+                    // This wait may use up a wake-up of the task, so it is polled again.
+                    Some(blocked) => Box::pin(blocked.send()).await,
+                    None if state.is_pending() => pending!(),
+                    None => {}
+                }
+                if state.is_ready() {
+                    return;
+                }
                 give_way().await;
             }
         });
@@ -40,7 +57,7 @@ impl Runtime for Batching {
     }
 
     fn wrap_udp_socket(&self, socket: UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
-        TokioRuntime.wrap_udp_socket(socket)
+        Ok(Arc::new(CoalescingSocket(TokioRuntime.wrap_udp_socket(socket)?)))
     }
 
     fn now(&self) -> Instant {

@@ -21,7 +21,7 @@ use ports::Handshake;
 use quinn::congestion::ControllerFactory;
 use quinn::crypto::rustls::{HandshakeData, QuicServerConfig};
 use quinn::{
-    Endpoint, EndpointConfig, IdleTimeout, Incoming, ServerConfig, TokioRuntime, TransportConfig,
+    Endpoint, EndpointConfig, IdleTimeout, Incoming, Runtime, ServerConfig, TransportConfig,
 };
 use quinn_proto::RandomConnectionIdGenerator;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -58,18 +58,15 @@ impl QuicListener {
         address: SocketAddr,
         socket: Option<UdpSocket>,
         transport: &Arc<TransportConfig>,
+        runtime: &Arc<dyn Runtime>,
         secret: &[u8],
     ) -> Result<QuicListener, GatewayError> {
         let open = || {
             let socket = socket.map_or_else(|| bound_socket(address), Ok)?;
             set_options(&SockRef::from(&socket))?;
 
-            let endpoint = Endpoint::new(
-                endpoint_config(secret),
-                None,
-                socket.try_clone()?,
-                Arc::new(TokioRuntime),
-            )?;
+            let endpoint =
+                Endpoint::new(endpoint_config(secret), None, socket.try_clone()?, runtime.clone())?;
             Ok(QuicListener { endpoint, socket, transport: Arc::clone(transport) })
         };
         open().map_err(|source| GatewayError::bind(address, source))

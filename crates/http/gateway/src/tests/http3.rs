@@ -56,7 +56,7 @@ where
     let listener = Listener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let listener = listener
         .secured_by(certificates, &Arc::default())
-        .with_http3(None, quinn::congestion::CubicConfig::default(), b"secret")
+        .with_http3(None, quinn::congestion::CubicConfig::default(), quinn::TokioRuntime, b"secret")
         .unwrap();
     let (address, shutdown) = (listener.local_addr(), CancellationToken::new());
     let certificate = pair.cert.der().clone();

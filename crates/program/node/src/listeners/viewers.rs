@@ -11,7 +11,7 @@ use model::{DistributionName, Host};
 use serve::World;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
-use transport::BbrFactory;
+use transport::{Batching, BbrFactory};
 
 use crate::config::Config;
 use crate::listeners::sockets::{Role, Sockets};
@@ -56,7 +56,8 @@ impl Doors {
         let certificates = Arc::<Certificates>::default();
         let https =
             open(Role::Https, address)?.secured_by(certificates.clone(), &doors.session_keys);
-        let https = https.with_http3(sockets.udp(Role::Http3, config)?, BbrFactory, reset_key)?;
+        let https =
+            https.with_http3(sockets.udp(Role::Http3, config)?, BbrFactory, Batching, reset_key)?;
         let https = https.with_tcp_congestion(&config.tcp_congestion);
         doors.addresses.1 = Some(https.local_addr());
         doors.listeners.push(https);
