@@ -10,7 +10,7 @@ use model::CacheKey;
 use ports::Entry;
 
 /// What may make no difference.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Subject {
     /// A cookie, which keeps one variant from being stored.
     Cookie,

@@ -53,7 +53,7 @@ pub(crate) struct Uncacheable {
 }
 
 /// Requests that share a mark. A page may be private only for those who are logged in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Credentials {
     /// Those without any.
     None,

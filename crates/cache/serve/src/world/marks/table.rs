@@ -1,6 +1,7 @@
 //! A bounded table of values that expire.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
+use std::hash::Hash;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -15,12 +16,12 @@ const MARKS_MAX: usize = 4_096;
 pub(crate) struct MarkTable<K, V = ()>(OnceLock<Vec<Mutex<Shard<K, V>>>>);
 
 struct Shard<K, V> {
-    marks: BTreeMap<K, (Moment, V)>,
+    marks: HashMap<K, (Moment, V)>,
     order: VecDeque<K>,
 }
 
 /// A cache key, alone or with more.
-pub(crate) trait MarkKey: Ord + Copy {
+pub(crate) trait MarkKey: Eq + Hash + Copy {
     fn cache_key(&self) -> &CacheKey;
 }
 
@@ -30,7 +31,7 @@ impl MarkKey for CacheKey {
     }
 }
 
-impl<T: Ord + Copy> MarkKey for (CacheKey, T) {
+impl<T: Eq + Hash + Copy> MarkKey for (CacheKey, T) {
     fn cache_key(&self) -> &CacheKey {
         &self.0
     }
@@ -95,14 +96,14 @@ impl<K: MarkKey, V: Clone> MarkTable<K, V> {
     }
 
     fn shard(&self, key: K) -> MutexGuard<'_, Shard<K, V>> {
-        let empty = |_| Mutex::new(Shard { marks: BTreeMap::new(), order: VecDeque::new() });
+        let empty = |_| Mutex::new(Shard { marks: HashMap::new(), order: VecDeque::new() });
         let shards = self.0.get_or_init(|| (0..SHARDS).map(empty).collect());
         let [.., last] = key.cache_key().as_bytes();
         shards[usize::from(*last) % SHARDS].lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl<K: Ord, V> Shard<K, V> {
+impl<K: MarkKey, V> Shard<K, V> {
     fn get(&self, key: K, now: Moment) -> Option<&V> {
         self.marks.get(&key).filter(|(until, _)| now < *until).map(|(_, value)| value)
     }
