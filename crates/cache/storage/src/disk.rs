@@ -10,6 +10,7 @@
 //! while.
 
 mod admission;
+mod blocks;
 mod content;
 mod device;
 mod format;

@@ -10,6 +10,7 @@ use model::limits::BLOCK_BYTES;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev, retry_on_intr};
 
+use crate::disk::blocks::BlockPool;
 use crate::disk::reservation;
 
 /// The name of the file in the directory that the operator gives.
@@ -41,11 +42,17 @@ pub trait Device: Send + Sync + 'static {
 
     /// The same into blocks, as bodies have in memory: a viewer who stalls keeps only some of them.
     fn read_blocks(&self, at: u64, bytes: usize, wait: Wait) -> io::Result<Vec<Bytes>> {
-        let block = |from| vec![0; BLOCK_BYTES.min(bytes - from)];
+        let pool = self.pool();
+        let block = |from| pool.take(BLOCK_BYTES.min(bytes - from));
         let mut blocks: Vec<_> = (0..bytes).step_by(BLOCK_BYTES).map(block).collect();
         let mut buffers: Vec<_> = blocks.iter_mut().map(|block| IoSliceMut::new(block)).collect();
         self.fill(at, &mut buffers, wait)?;
-        Ok(blocks.into_iter().map(Bytes::from).collect())
+        Ok(blocks.into_iter().map(|block| pool.freeze(block)).collect())
+    }
+
+    /// Where those blocks come from.
+    fn pool(&self) -> BlockPool {
+        BlockPool::default()
     }
 }
 
@@ -63,6 +70,7 @@ pub enum Wait {
 pub(crate) struct CacheFile {
     file: File,
     bytes: u64,
+    pool: BlockPool,
     pub(super) is_copy_on_write: bool,
 }
 
@@ -79,7 +87,12 @@ impl CacheFile {
             locked => locked?,
         }
         reservation::reserve(&file, bytes)?;
-        Ok(CacheFile { is_copy_on_write: reservation::is_copy_on_write(&file), file, bytes })
+        Ok(CacheFile {
+            is_copy_on_write: reservation::is_copy_on_write(&file),
+            file,
+            bytes,
+            pool: BlockPool::default(),
+        })
     }
 }
 
@@ -125,5 +138,9 @@ impl Device for CacheFile {
 
     fn sync(&self) -> io::Result<()> {
         self.file.sync_data()
+    }
+
+    fn pool(&self) -> BlockPool {
+        self.pool.clone()
     }
 }

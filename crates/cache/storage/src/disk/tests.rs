@@ -295,9 +295,12 @@ fn a_large_record_is_read_in_blocks_that_are_freed_one_by_one() {
     let read = Record::read(1, std::mem::take(&mut blocks)).unwrap();
     assert!(read.about == record.about && read.body.concat() == body);
     assert!(read.body.iter().all(|block| block.len() <= BLOCK_BYTES));
-    // The end of each slice shares a block with the start of the next.
-    let shared = read.body.iter().filter(|block| !block.is_unique()).count();
-    assert!(shared <= 2 * body.len() / SLICE_BYTES as usize);
+    let mut body = read.body;
+    drop(body.drain(2..12));
+    assert_eq!(file.pool().0.lock().unwrap().len(), 10);
+    let again = file.read_blocks(64, 10 * BLOCK_BYTES, Wait::ForDisk).unwrap();
+    assert!(again.concat() == written[..10 * BLOCK_BYTES]);
+    assert!(file.pool().0.lock().unwrap().is_empty());
 }
 
 #[test]
