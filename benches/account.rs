@@ -31,7 +31,7 @@ fn main() {
         let directory = Some(Directory { path: home.path().into(), bytes_max: 1 << 30 });
         let now = || (Moment::START, Duration::from_secs(1_800_000_000));
         let (edge, sink, room) = ("edge-1".to_owned(), Box::new(Nowhere), Room::default());
-        let options = Options { edge, directory, sink, room, now };
+        let options = Options { edge, directory, sink, history: None, room, now };
         let keeper = Keeper::start(options).expect("threads");
         let site = site(format);
         let (mut own, mut all) = (Vec::new(), Vec::new());

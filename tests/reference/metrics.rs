@@ -7,6 +7,7 @@ use flow::{Fault, Light};
 use model::traffic::RuleCounts;
 use serve::Sight;
 use telemetry::{Answers, Metrics, OriginReading};
+use wire::incidents::{Expiry, ExpiryKind};
 
 use super::compare_page;
 use super::markdown::{code, sentence, table};
@@ -20,6 +21,9 @@ fn metrics_are_current() -> Result<()> {
     metrics.observe_function(ANY, 0, 0);
     metrics.observe_origins(Fault::ALL.map(avoided_origin).to_vec());
     metrics.observe_tunnels(&[ANY], &[]);
+    let kinds = [ExpiryKind::Certificate, ExpiryKind::Crl, ExpiryKind::Token];
+    let expiries = kinds.map(|kind| Expiry { at: 0, kind, name: ANY.into() });
+    metrics.observe_sites([(ANY.into(), Default::default())].into(), expiries.into());
     metrics.observe_versioned(ANY, Default::default());
     let (distribution, rule) = (ANY.into(), ANY.into());
     metrics.observe_rules(vec![RuleCounts { distribution, rule, matches: 0, refusals: 0 }]);

@@ -76,6 +76,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("regex", &["model"]),
     ("rquickjs", &["functions"]),
     ("rtrb", &["telemetry"]),
+    ("rusqlite", &["telemetry"]),
     ("rustls", &["acme", "gateway", "http-client", "http-core", "origins", "transport"]),
     ("rustls-native-certs", &["http-client"]),
     ("sfv", &["caching", "gateway"]),

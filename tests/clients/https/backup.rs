@@ -45,6 +45,9 @@ custom_headers = [{ header = "X-Brand", value = "reef", override = true }]
 [[address_set]]
 name = "office"
 addresses = ["192.0.2.0/24"]
+[[notification]]
+name = "ops"
+url = "http://127.0.0.1:1/"
 [[redirect_list]]
 name = "moved"
 redirects = [{ from = "/old", to = "/new" }]

@@ -2,6 +2,7 @@
 //! and rollouts of changes.
 
 pub mod real_time_log;
+pub mod notification;
 pub mod definitions;
 pub mod address_set;
 pub mod redirect_list;

@@ -20,7 +20,8 @@ pub use base::{
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{
-    address_set, cloudfront, definitions, real_time_log, redirect_list, resource, rollout, token,
+    address_set, cloudfront, definitions, notification, real_time_log, redirect_list, resource,
+    rollout, token,
 };
 pub use mesh::{mesh_settings, node, position, secret, zone};
 pub use message::{field, fields, media_type, url};
@@ -61,6 +62,7 @@ pub use name::{DistributionName, Invalid, NodeName, Region};
 pub use name_pattern::NamePattern;
 pub use network::{Distance, Network};
 pub use node::{Instance, Member, Tier, Tiers};
+pub use notification::Notification;
 pub use object::{Attributes, Object};
 pub use origin::{Origin, OriginGroup};
 pub use origin_response::OriginResponseRule;

@@ -9,6 +9,7 @@ mod rehearsal;
 mod rollout;
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use caching::Why;
@@ -175,8 +176,12 @@ pub struct Account {
     pub said: Option<Box<Said>>,
     /// Its place in a trace, if it is traced.
     pub trace: Option<Trace>,
-    /// Its `X-Amz-Cf-Id`, if its distribution has that header.
-    pub request_id: Option<Box<HeaderValue>>,
+    /// Its id, once it has needed one. With `cloudfront_headers`, that is its `X-Amz-Cf-Id`.
+    pub request_id: Option<Arc<HeaderValue>>,
+    /// The viewer's `User-Agent`.
+    pub user_agent: Option<HeaderValue>,
+    /// Its `Referer`.
+    pub referer: Option<HeaderValue>,
     /// What advice on settings is made from; none if the URL is not in the sample.
     pub clue: Option<Box<Clue>>,
     /// The rules that it has met, if any.
@@ -239,6 +244,8 @@ impl Account {
             said: None,
             trace: None,
             request_id: None,
+            user_agent: None,
+            referer: None,
             clue: None,
             rules: None,
             staging: None,

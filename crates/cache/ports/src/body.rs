@@ -89,17 +89,20 @@ impl Body {
         }
     }
 
-    /// The same body, which keeps `held` until it has arrived or is dropped. `on_error` is called if
-    /// it breaks off.
-    pub fn holding<T: Send + 'static>(self, held: T, on_error: fn(&T)) -> Body {
+    /// The same body, which keeps `held` until it has arrived or is dropped. `see` is called for
+    /// each piece, and for an error.
+    pub fn holding<T: Send + 'static>(
+        self,
+        held: T,
+        see: fn(&mut T, &Result<Chunk, BodyError>),
+    ) -> Body {
         let Body::Stream { mut stream, bytes } = self else { return self };
         let mut held = Some(held);
         let stream = stream::poll_fn(move |context| {
             let piece = ready!(stream.poll_next_unpin(context));
-            match (&piece, &held) {
-                (Some(Err(_)), Some(held)) => on_error(held),
-                (Some(_), _) => {}
-                (None, _) => held = None,
+            match (&piece, &mut held) {
+                (Some(piece), Some(held)) => see(held, piece),
+                _ => held = None,
             }
             Poll::Ready(piece)
         });

@@ -340,6 +340,12 @@ pub trait Journal: Send + Sync {
     fn record(&self, account: Box<Account>);
     /// Records how an origin answered one request.
     fn origin_answered(&self, _report: &OriginReport<'_>) {}
+    /// Records the bytes of a body from an origin.
+    fn origin_sent(&self, _site: &DistributionName, _bytes: u64) {}
+    /// A new request id, if this journal can find requests by it.
+    fn new_request_id(&self) -> Option<http::HeaderValue> {
+        None
+    }
     /// Records that this node has stopped asking the origin at `address`, or asks it again.
     fn origin_changed(&self, _address: &str, _change: Change) {}
     /// Records that the health check of an origin, by its id, has another outcome than before.

@@ -126,7 +126,7 @@ impl Recipe {
             let is_made = computed.as_ref().is_some_and(|it| it.key == key);
             let pause = if is_made { PAUSE_AFTER_SUCCESS } else { pause };
             own.fills.marks.derived.set(key, (), own.host.now(), pause);
-            computed.map(|it| Computed { body: it.body.holding(permit, |_| {}), ..it })
+            computed.map(|it| Computed { body: it.body.holding(permit, |_, _| {}), ..it })
         });
         let target = Target::Derived {
             is_persistent: self.is_persistent,

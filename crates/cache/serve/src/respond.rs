@@ -112,18 +112,25 @@ pub fn refuse(world: &World, refusal: &Refusal, account: &mut Account) -> Respon
     let status = refusal.status();
     refusal.record(account);
     let mut headers = HeaderMap::new();
+    let id = world
+        .request_id(account)
+        .and_then(|id| id.to_str().ok())
+        .filter(|_| !status.is_redirection());
+    let id = id.map_or_else(String::new, |id| format!("Request ID: {id}\n"));
     let (content_type, text) = match refusal {
         Refusal::NoAccess(reason) => ("text/xml", no_access(*reason).into()),
         Refusal::Rule(answer)
             if answer.body.is_empty() && status.is_server_error() && account.is_navigation =>
         {
-            (html::CONTENT_TYPE, html::error(status, "please try again later").into())
+            (html::CONTENT_TYPE, html::error(status, "please try again later", &id).into())
         }
         Refusal::Rule(answer) => ("text/plain", answer.body.clone()),
         _ if account.is_navigation && !status.is_redirection() => {
-            (html::CONTENT_TYPE, html::error(status, &refusal.to_string()).into())
+            (html::CONTENT_TYPE, html::error(status, &refusal.to_string(), &id).into())
         }
-        refusal => ("text/plain; charset=utf-8", format!("{} {refusal}\n", status.as_u16()).into()),
+        refusal => {
+            ("text/plain; charset=utf-8", format!("{} {refusal}\n{id}", status.as_u16()).into())
+        }
     };
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
     if let Some(own) = refusal.rule_headers() {

@@ -160,7 +160,7 @@ impl Shares {
 impl Share {
     /// Attaches the share to `body`, until that has arrived or is dropped.
     pub fn during(self, body: Body) -> Body {
-        body.holding(self, |_| {})
+        body.holding(self, |_, _| {})
     }
 }
 

@@ -110,6 +110,17 @@ impl World {
         self.members.oldest_member_protocol().is_none_or(|oldest| oldest >= protocol)
     }
 
+    /// The id of a request, which gets one if it has none yet.
+    pub fn request_id<'a>(
+        &self,
+        account: &'a mut ports::Account,
+    ) -> Option<&'a Arc<http::HeaderValue>> {
+        if account.request_id.is_none() {
+            account.request_id = self.journal.new_request_id().map(Arc::new);
+        }
+        account.request_id.as_ref()
+    }
+
     /// The limit on requests of `site` to `origin`, if it has one and may send any.
     pub(crate) fn limit(&self, site: &DistributionName, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;

@@ -27,7 +27,10 @@ pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
     }
     let bytes = (request.head_size.bytes + request.sent.target.len()) as u64;
     let bytes = bytes + request.body.bytes().unwrap_or_default();
-    let country = stream.as_ref().and_then(|_| edge.ports.countries.of(request.viewer?.address()));
+    let is_json =
+        request.site().logging.as_ref().is_some_and(|it| it.format == model::LogFormat::Json);
+    let viewer = request.viewer.filter(|_| is_json || stream.is_some());
+    let country = viewer.and_then(|viewer| edge.ports.countries.of(viewer.address()));
     let told = |name: &HeaderName| {
         if name == REFERER { referer(request) } else { request.headers.get(name).cloned() }
     };

@@ -10,7 +10,7 @@ use crate::request::ViewerRequest;
 
 /// Gives a request its id.
 pub(crate) fn begin(world: &World, account: &mut Account) {
-    account.request_id = Some(Box::new(request_id(world.host.dice())));
+    account.request_id = Some(request_id(world.host.dice()).into());
 }
 
 /// Adds the id for the origin, and drops ranges that CloudFront would ignore.
@@ -31,7 +31,7 @@ pub(crate) fn finish(world: &World, response: &mut Response, account: &Account) 
     mark_response((&world.name, id.clone()), line, response.headers.unpacked());
 }
 
-/// The requests of other distributions have an id if a rule inserts it.
+/// The requests of other distributions have an id without this header.
 fn request_id_of(account: &Account) -> Option<&HeaderValue> {
     account
         .request_id

@@ -7,6 +7,7 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, Either};
+use http::header::{REFERER, USER_AGENT};
 use model::Tier;
 use ports::Account;
 use serve::{Refusal, Request, Response, World};
@@ -52,6 +53,8 @@ pub(crate) fn open_account(world: &World, request: &Request) -> Box<Account> {
     account.viewer = Some(request.viewer);
     account.protocol = Some(request.version);
     account.scheme = Some(request.scheme);
+    account.user_agent = request.headers.get(USER_AGENT).cloned();
+    account.referer = request.headers.get(REFERER).cloned();
     account.is_navigation = policy::accept::is_navigation(&request.headers);
     account
 }

@@ -77,7 +77,12 @@ impl Rest {
         handler: &mut Handler,
         account: &mut Account,
     ) -> Result<Response, Refusal> {
-        let Rest { request, work } = self;
+        let Rest { mut request, mut work } = self;
+        let headers = match &mut work {
+            Work::Fetch(lookup) | Work::Pass(_, Some(lookup)) => &mut lookup.request.headers,
+            Work::Purge(_) | Work::Pass(_, None) => &mut request.headers,
+        };
+        headers.metadata.request_id = edge.world.request_id(account).cloned();
         edge.pages.note(&request, account.began);
         let (reason, mut lookup) = match work {
             Work::Purge(dialect) => {

@@ -65,7 +65,7 @@ fn variables(
     let uses = |variable| request.site().rules.variables().contains(&variable);
     if uses(Variable::RequestId) && account.request_id.is_none() {
         let id = HeaderValue::try_from(format!("{:032x}", edge.world.host.dice()));
-        account.request_id = id.ok().map(Box::new);
+        account.request_id = id.ok().map(Arc::new);
     }
     let id = account.request_id.as_ref().and_then(|id| id.to_str().ok());
     Arc::new(Variables {

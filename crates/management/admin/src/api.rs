@@ -19,6 +19,8 @@ mod addresses;
 mod caches;
 mod traffic;
 mod timeline;
+mod requests;
+mod notifications;
 mod probes;
 mod problems;
 
@@ -80,7 +82,9 @@ fn routes() -> Routes {
         .merge(addresses::routes())
         .merge(caches::routes())
         .merge(traffic::routes())
+        .merge(requests::routes())
         .merge(timeline::routes())
+        .merge(notifications::routes())
         .merge(probes::routes())
 }
 

@@ -132,6 +132,7 @@ impl FakeBackend {
             log: self.clone(),
             keys: self.clone(),
             process: self.clone(),
+            observed: Default::default(),
         })
     }
 

@@ -1,4 +1,6 @@
-//! The certificate revocation lists among a site's CAs for clients.
+//! The certificate revocation lists among a site's CAs for clients, and when such files expire.
+
+use std::collections::BTreeMap;
 
 use model::Distribution;
 use model::distribution::Misfit;
@@ -7,16 +9,34 @@ use x509_parser::pem::Pem;
 
 /// A warning for each CA whose newest CRL has expired by `date`, in seconds since 1970.
 pub fn expired_crls(site: &Distribution, date: u64) -> Vec<String> {
-    let mut crls = read(site).unwrap_or_default();
-    crls.sort_by(|one, other| other.cmp(one));
-    crls.dedup_by(|one, other| one.issuer == other.issuer);
-    let warning = |Crl { issuer, .. }| {
+    let warning = |(issuer, _)| {
         format!(
             "client_roots: the CRL of {issuer:?} has expired. Its revocations still hold, but \
              later ones are missing: add the CA's present CRL"
         )
     };
-    crls.into_iter().filter(|crl| crl.expires <= date).map(warning).collect()
+    crl_expiries(site).into_iter().filter(|(_, expires)| *expires <= date).map(warning).collect()
+}
+
+/// When the newest CRL of each CA expires, in seconds since 1970.
+pub fn crl_expiries(site: &Distribution) -> BTreeMap<String, u64> {
+    latest(read(site).into_iter().flatten().map(|crl| (crl.issuer, crl.expires)).collect())
+}
+
+/// The same for the newest certificate of each subject in `pem`.
+pub fn certificate_expiries(pem: &str) -> BTreeMap<String, u64> {
+    let expiry = |block: Pem| {
+        let certificate = block.parse_x509().ok()?;
+        let expires = certificate.validity().not_after.timestamp().max(0) as u64;
+        Some((certificate.subject().to_string(), expires))
+    };
+    latest(Pem::iter_from_buffer(pem.as_bytes()).map_while(Result::ok).filter_map(expiry).collect())
+}
+
+fn latest(mut all: Vec<(String, u64)>) -> BTreeMap<String, u64> {
+    all.sort_by(|one, other| other.cmp(one));
+    all.dedup_by(|one, other| one.0 == other.0);
+    all.into_iter().collect()
 }
 
 /// Refuses a CRL that edges cannot read, since they would then refuse every certificate.
@@ -28,7 +48,6 @@ pub(crate) fn check(site: &Distribution) -> Result<(), Misfit> {
         .ok_or_else(|| Misfit { key: "client_roots".into(), problem: problem.into() })
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Crl {
     issuer: String,
     expires: u64,

@@ -29,7 +29,7 @@ use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
 use model::{CacheBehavior, Definitions, Distribution};
 
-pub use crls::expired_crls;
+pub use crls::{certificate_expiries, crl_expiries, expired_crls};
 
 /// A setting that does not do what it says.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -107,6 +107,26 @@ pub enum Trouble {
 }
 
 impl Trouble {
+    /// Stays the same for as long as it lasts.
+    pub fn id(&self) -> String {
+        match self {
+            Trouble::Origin(it, _) => format!("origin/{}/{}", it.distribution, it.origin),
+            Trouble::Function { name, .. } => format!("function/{name}"),
+            Trouble::Overload { node, .. } => format!("cpu/{node}"),
+            Trouble::Slow { region: Some(region), .. } => format!("slow/{region}"),
+            Trouble::Slow { region: None, .. } => "slow".into(),
+            Trouble::Silence(who) => format!("down/{}", who.replace("the region ", "region/")),
+            Trouble::Certificate(it) => format!("certificate/{}", it.name),
+            Trouble::NoCountries { .. } => "countries".into(),
+            Trouble::SlowNode(it) => format!("slow-node/{}", it.node),
+            Trouble::Refused(Refused { cause, .. }) => {
+                format!("refused/{}/{}", cause.distribution.as_deref().unwrap_or("*"), cause.detail)
+            }
+            Trouble::More(_, kind) => format!("more/{kind}"),
+            Trouble::Errors { .. } => "errors".into(),
+        }
+    }
+
     /// Since when it is like that, in seconds since 1970, if that is known.
     pub fn since(&self) -> Option<u64> {
         match self {

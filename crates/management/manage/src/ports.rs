@@ -1,8 +1,8 @@
 //! What the management layer needs from the node that it runs on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use control::{Command, CommandId, State};
@@ -38,6 +38,23 @@ pub struct Ports {
     pub keys: Arc<dyn Keys>,
     /// This node's process.
     pub process: Arc<dyn Process>,
+    /// What the layer has seen since the start.
+    pub observed: Mutex<Observed>,
+}
+
+/// What the layer has seen since the start.
+#[derive(Default)]
+pub struct Observed {
+    /// The accepted tokens that have an expiry.
+    pub(crate) used_tokens: BTreeSet<String>,
+    /// The notifications that cannot be delivered, as sentences by the ids of these problems.
+    pub(crate) failed_deliveries: BTreeMap<String, String>,
+}
+
+impl Ports {
+    pub(crate) fn observed(&self) -> MutexGuard<'_, Observed> {
+        self.observed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// The replicated log, as this node follows it.

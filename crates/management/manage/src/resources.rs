@@ -209,6 +209,11 @@ impl Session {
             let mut protocols = self.members.peers().into_iter().filter_map(|peer| peer.protocol);
             protocols.any(|protocol| protocol < REFERENCES_PROTOCOL)
         };
+        if let Some(notification) = document.as_notification()
+            && self.require_mesh(model::Right::Write).is_ok()
+        {
+            return notification.with_hashes().into();
+        }
         let bare = document.without_secrets();
         match document.as_distribution().filter(|_| bare != *document && !has_older()) {
             Some(site) => site.with_references(self.log.state().secret()).into(),

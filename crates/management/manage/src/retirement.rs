@@ -1,4 +1,4 @@
-//! Lets a drained node hand its cache over, in steps that the caller paces.
+//! Lets a drained node hand its cache and its traffic history over, in steps that the caller paces.
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use model::{NodeName, Tier};
@@ -31,6 +31,13 @@ impl Session {
             .map_err(|error| {
                 Error::Unacceptable(format!("{name} has not handed its cache over: {error}"))
             })?;
+        if next.is_none() {
+            self.nodes.ask(&name, &wire::history::HandOverHistory).await.map_err(|error| {
+                Error::Unacceptable(format!(
+                    "{name} has not handed its traffic history over: {error}"
+                ))
+            })?;
+        }
         let next = next.map(|cursor| BASE64_URL_SAFE_NO_PAD.encode(codec::encode(&cursor)));
         Ok(HandOver { next, entries, checked, copied, copied_bytes, skipped, failed })
     }

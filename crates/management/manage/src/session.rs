@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use control::{Actor, Command, CommandId, Refusal};
 use follow::{Credentials, Denied, SubmitError};
+use model::resource::Kind;
 use model::token::{LOOPBACK, TOKEN_FILE};
 use model::{DistributionName, Right, Token, TokenSecret};
 
@@ -61,10 +62,20 @@ impl Manager {
             Caller::Token(secret) => {
                 let state = self.0.log.leased_state().ok_or(Error::NoLease)?;
                 let found = state.authenticate(secret, self.0.process.date().as_secs());
-                (found.map_err(Error::Token)?.clone(), Some(secret))
+                let found = found.map_err(Error::Token)?;
+                let used = &mut self.0.observed().used_tokens;
+                if found.expires.is_some() && used.insert(found.name.to_string()) {
+                    used.retain(|name| state.document(Kind::Token, name).is_some());
+                }
+                (found.clone(), Some(secret))
             }
         };
         Ok(Session { ports: self.0.clone(), token, secret, address })
+    }
+
+    /// The session in which the node itself reads everything.
+    pub(crate) fn own_session(&self) -> Session {
+        self.authorize(Caller::AdminToken, None).expect("only a token of the mesh can be refused")
     }
 
     /// Records on this node that a request was refused for lack of a token or a right.

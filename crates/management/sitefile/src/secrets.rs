@@ -1,8 +1,10 @@
 //! Secrets that stand outside a site's file, so that it can be committed: `value_file` or
-//! `value_env` of an origin's custom header becomes its `value`. No error quotes a secret.
+//! `value_env` of an origin's custom header becomes its `value`, and likewise for the keys of a
+//! notification. No error quotes a secret.
 
 use std::borrow::Cow;
 
+use model::Notification;
 use model::field::FieldValue;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -15,31 +17,44 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
     for (at, distribution) in tables(root, "distribution") {
         for (origin_at, origin) in tables(distribution, "origins") {
             for (header_at, header) in tables(origin, "custom_headers") {
-                let mut replace = |key: &str, source: &dyn Fn(&str) -> Result<String, String>| {
-                    insert(header, key, source).map_err(|problem| {
-                        let table = format!("distribution[{at}].origins[{origin_at}]");
-                        Unusable {
-                            key: format!("{table}.custom_headers[{header_at}].{key}"),
-                            problem,
-                        }
-                    })
-                };
-                replace("value_file", &|name| sources.secret_file(name))?;
-                replace("value_env", &|name| sources.variable(name))?;
+                let table =
+                    format!("distribution[{at}].origins[{origin_at}].custom_headers[{header_at}]");
+                read_key(header, &table, "value", sources)?;
             }
+        }
+    }
+    for (at, notification) in tables(root, "notification") {
+        for key in Notification::SECRET_KEYS {
+            read_key(notification, &format!("notification[{at}]"), key, sources)?;
         }
     }
     Ok(())
 }
 
+/// Sets `key` from `KEY_file` or `KEY_env`, in the table at `path`.
+fn read_key(
+    table: &mut DeTable<'_>,
+    path: &str,
+    key: &'static str,
+    sources: Sources<'_>,
+) -> Result<(), Unusable> {
+    let mut replace = |from: String, source: &dyn Fn(&str) -> Result<String, String>| {
+        insert(table, &from, key, source)
+            .map_err(|problem| Unusable { key: format!("{path}.{from}"), problem })
+    };
+    replace(format!("{key}_file"), &|name| sources.secret_file(name))?;
+    replace(format!("{key}_env"), &|name| sources.variable(name))
+}
+
 fn insert(
-    header: &mut DeTable<'_>,
-    key: &str,
+    table: &mut DeTable<'_>,
+    from: &str,
+    key: &'static str,
     source: &dyn Fn(&str) -> Result<String, String>,
 ) -> Result<(), String> {
-    let Some((name, given)) = header.remove_entry(key) else { return Ok(()) };
-    if header.contains_key("value") {
-        return Err("write only one of value, value_file and value_env".to_owned());
+    let Some((name, given)) = table.remove_entry(from) else { return Ok(()) };
+    if table.contains_key(key) {
+        return Err(format!("write only one of {key}, {key}_file and {key}_env"));
     }
     let secret = source(given.get_ref().as_str().ok_or("expected a name in quotes")?)?;
     let secret = secret.trim().to_owned();
@@ -47,7 +62,7 @@ fn insert(
         return Err("expected one line of text that can be the value of a header".to_owned());
     }
     let value = Spanned::new(given.span(), DeValue::String(Cow::Owned(secret)));
-    header.insert(Spanned::new(name.span(), Cow::Borrowed("value")), value);
+    table.insert(Spanned::new(name.span(), Cow::Borrowed(key)), value);
     Ok(())
 }
 

@@ -18,7 +18,7 @@ const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
 /// The URL of a service.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
-    origin: Origin,
+    pub(crate) origin: Origin,
     pub(crate) host: Host,
     /// Its path, at least `/`.
     pub path: String,
@@ -54,8 +54,19 @@ impl Endpoint {
         headers: HeaderMap,
         body: Bytes,
     ) -> anyhow::Result<Response> {
+        self.send(origins, Method::POST, headers, body).await
+    }
+
+    /// The same with any method.
+    pub(crate) async fn send(
+        &self,
+        origins: &dyn Origins,
+        method: Method,
+        headers: HeaderMap,
+        body: Bytes,
+    ) -> anyhow::Result<Response> {
         let request = OriginRequest {
-            method: Method::POST,
+            method,
             tls: self.origin.uses_tls(false),
             host: self.host.clone().into(),
             forwarded_host: None,

@@ -71,6 +71,9 @@ fn json(line: &Line<'_>, out: &mut Vec<u8>) {
             out.extend(part);
         }
     }
+    if let Some(country) = line.said.country {
+        write!(out, ",\"c-country\":\"{country}\"").expect("memory takes everything");
+    }
     if let Some(rules) = &line.account.rules {
         write!(out, ",\"x-shoal-rules\":\"{}\"", rules.names()).expect("memory takes everything");
     }

@@ -15,6 +15,7 @@ use ports::Account;
 use ports::account::Source;
 
 use crate::directory::Directory;
+use crate::history::History;
 use crate::load::Load;
 use crate::rings::Rings;
 use crate::samples::Samples;
@@ -36,6 +37,8 @@ pub struct Options {
     pub directory: Option<Directory>,
     /// Takes what is sent elsewhere.
     pub sink: Box<dyn Sink>,
+    /// Keeps traffic and failed requests on disk.
+    pub history: Option<Arc<History>>,
     /// How much content the node may keep.
     pub room: Room,
     /// The same instant on the clock of accounts, and since 1970.
@@ -52,6 +55,7 @@ struct Shared {
     rings: Rings,
     traffic: Traffic,
     samples: Samples,
+    history: Option<Arc<History>>,
     lost_by_disk: AtomicU64,
     is_over: AtomicBool,
 }
@@ -59,7 +63,7 @@ struct Shared {
 impl Keeper {
     /// Starts the threads.
     pub fn start(options: Options) -> io::Result<Keeper> {
-        let Options { edge, directory, sink, room, now } = options;
+        let Options { edge, directory, sink, history, room, now } = options;
         let (complete, files) = mpsc::channel();
         if let Some(directory) = directory.clone() {
             // Before new ones are written.
@@ -70,8 +74,14 @@ impl Keeper {
         }
         let (traffic, lost_by_disk, is_over) = Default::default();
         let samples = Samples::with(room);
-        let shared =
-            Arc::new(Shared { rings: Rings::new(), traffic, samples, lost_by_disk, is_over });
+        let shared = Arc::new(Shared {
+            rings: Rings::new(),
+            traffic,
+            samples,
+            history,
+            lost_by_disk,
+            is_over,
+        });
         let (writer, theirs) = (Writer::new(edge, directory, sink, complete), shared.clone());
         let write = move || theirs.write(writer, now);
         let thread = thread::Builder::new().name("access-log".into()).spawn(write)?;
@@ -127,6 +137,7 @@ impl Shared {
             });
             self.traffic.add(&accounts);
             self.samples.add(&accounts);
+            self.history.iter().for_each(|history| history.add(&accounts));
             accounts.iter().for_each(|(account, ended)| writer.add(account, *ended));
             accounts.clear();
             rounds += 1;
@@ -138,6 +149,9 @@ impl Shared {
                 before = moment;
                 let lost_before = std::mem::replace(&mut lost, self.rings.lost());
                 self.traffic.add_uncounted(wall, lost - lost_before);
+                self.history
+                    .iter()
+                    .for_each(|history| history.end_second(wall, lost - lost_before));
             }
             if is_over {
                 return;

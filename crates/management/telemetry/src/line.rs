@@ -171,6 +171,14 @@ pub(crate) fn seconds(time: Duration, out: &mut Vec<u8>) {
     out.extend([ms / 100, ms / 10 % 10, ms % 10].map(|digit| b'0' + digit as u8));
 }
 
+/// A new request id: 32 random hex digits.
+pub fn new_request_id() -> http::HeaderValue {
+    let mut digits = Vec::with_capacity(32);
+    hex(rand::random(), &mut digits);
+    http::HeaderValue::from_maybe_shared(bytes::Bytes::from(digits))
+        .expect("digits are a header value")
+}
+
 /// Writes 32 digits.
 pub(crate) fn hex(number: u128, out: &mut Vec<u8>) {
     let digits = number.to_be_bytes().map(|byte| [byte >> 4, byte & 15]);

@@ -12,8 +12,10 @@ mod labels;
 mod origins;
 mod readings;
 mod rules;
+mod sites;
 mod timings;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,6 +49,7 @@ pub struct Metrics {
     responses: [[Counter; Class::ALL.len()]; Tier::ALL.len()],
     origin_fetches: [Counter; Tier::ALL.len()],
     origins: Arc<Origins>,
+    sites: Arc<sites::Sites>,
     functions: Functions,
     tunnels: tunnels::Tunnels,
     versioned: versioned::Versioned,
@@ -70,7 +73,10 @@ impl Metrics {
         let mut registry = Registry::with_prefix("shoal");
         let origins = Arc::new(Origins::default());
         registry.register_collector(Box::new(origins.clone()));
+        let sites = Arc::new(sites::Sites::default());
+        registry.register_collector(Box::new(sites.clone()));
         Metrics {
+            sites,
             answered: answered(&mut registry),
             responses: responses(&mut registry),
             origins,
@@ -116,6 +122,15 @@ impl Metrics {
     /// Sets the values of all origins; those that are missing in `readings` are no longer shown.
     pub fn observe_origins(&self, readings: Vec<OriginReading>) {
         self.origins.set(readings);
+    }
+
+    /// Sets the totals of each site, and what expires.
+    pub fn observe_sites(
+        &self,
+        totals: BTreeMap<String, wire::history::Totals>,
+        expiries: Vec<wire::incidents::Expiry>,
+    ) {
+        self.sites.set(totals, expiries);
     }
 
     /// Sets the connectors that this node holds, of the tunnels with these `names`.

@@ -99,6 +99,7 @@ fn keeper(path: &Path) -> Keeper {
     let now = || (Moment::at(Duration::from_millis(1_250)), ENDED);
     let sink = Box::new(Records(std::sync::mpsc::channel().0));
     Keeper::start(Options {
+        history: None,
         edge: "edge-1".to_owned(),
         directory,
         sink,
@@ -233,6 +234,7 @@ fn a_record_has_the_wanted_fields_in_cloudfronts_order() {
     let home = tempfile::tempdir().unwrap();
     let directory = Some(Directory { path: home.path().into(), bytes_max: 1 << 30 });
     let keeper = Keeper::start(Options {
+        history: None,
         edge: "e".to_owned(),
         directory,
         sink,

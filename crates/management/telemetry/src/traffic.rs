@@ -9,7 +9,7 @@ mod timeline;
 mod links;
 mod refusals;
 mod rules;
-mod watches;
+pub(crate) mod watches;
 
 use std::borrow::Borrow;
 use std::collections::{BTreeSet, VecDeque};

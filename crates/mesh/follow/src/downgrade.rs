@@ -147,6 +147,9 @@ fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
 }
 
 fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
+    if document.as_notification().is_some() {
+        return Some("a notification");
+    }
     let site = document.as_distribution()?;
     let mut checks = site.origins.iter().flat_map(|origin| &origin.health_check);
     let mut keys = site.rules.iter().flat_map(|rule| &rule.jwt).flat_map(|jwt| &jwt.jwks);
@@ -156,6 +159,8 @@ fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
         Some("the key adaptive_concurrency")
     } else if checks.any(|check| check.timeout_seconds.is_some()) {
         Some("the key health_check.timeout_seconds")
+    } else if site.request_log_seconds.is_some() {
+        Some("the key request_log_seconds")
     } else if !site.pages.is_empty() {
         Some("the key pages")
     } else {

@@ -451,6 +451,7 @@ mod tests {
             is_unknown_viewer: true,
             pool_member: Some(255),
             is_background: false,
+            request_id: None,
             rule_headers: Some(Arc::new(value("credentials a=Yg"))),
         };
         let frame = asked.encode();

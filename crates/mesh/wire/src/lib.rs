@@ -12,6 +12,8 @@ pub mod tickets;
 pub mod traffic;
 pub mod explain;
 pub mod timeline;
+pub mod history;
+pub mod incidents;
 pub mod rollouts;
 pub mod routing;
 pub mod hello;

@@ -15,6 +15,11 @@ pub const RESOLUTIONS: [Resolution; 3] = [
     Resolution { seconds: 60, steps: 60 },
     Resolution { seconds: 900, steps: 96 },
 ];
+/// The names of [`Step::outcomes`].
+pub const OUTCOMES: [&str; 8] =
+    ["hit", "stale", "revalidated", "miss", "pass", "local", "refused", "failed"];
+/// The names of [`Step::statuses`].
+pub const STATUSES: [&str; 5] = ["1xx", "2xx", "3xx", "4xx", "5xx"];
 /// The upper bound of the first latency bucket. Each further one is twice as high, and the last
 /// bucket has the rest.
 pub const LATENCY_BOUND: Duration = Duration::from_micros(125);

@@ -201,3 +201,5 @@ pub struct Ended {
 /// In [`Ended::detail`], it stands before the names of the rules that matched, which commas
 /// separate.
 pub const RULES_MARK: &str = " rules=";
+/// Likewise before the request id, which comes before the rules. Since protocol 6.
+pub const ID_MARK: &str = " id=";

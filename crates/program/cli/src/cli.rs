@@ -14,7 +14,7 @@ use crate::command::{
     addresses, advise, announce, apply, audit, backup, ca, cache, completions, decrypt, delete,
     drain, explain, function, get, history, import, invalidations, invite, kv, man, move_node,
     purge, recover, reload, renew, restart, restore, retire, rollout, route, run_node, serve, sign,
-    status, tail, token, top, trace, tunnel, warm,
+    status, tail, test, token, top, trace, tunnel, warm,
 };
 use local::demo;
 use model::redact;
@@ -67,6 +67,7 @@ enum Command {
     Status(status::Arguments),
     Top(top::Arguments),
     Tail(tail::Arguments),
+    Test(test::Arguments),
     Trace(trace::Arguments),
     Warm(warm::Arguments),
     Sign(sign::Arguments),
@@ -189,6 +190,7 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
         Command::Addresses(arguments) => done(addresses::run(arguments, globals)),
         Command::Status(arguments) => done(status::run(arguments, globals)),
         Command::Top(arguments) => done(top::run(arguments, globals)),
+        Command::Test(arguments) => done(test::run(arguments, globals)),
         Command::Tail(arguments) => done(tail::run(arguments, globals)),
         Command::Sign(arguments) => done(async move { sign::run(&arguments, globals) }),
         Command::Decrypt(arguments) => done(async move { decrypt::run(&arguments, globals) }),

@@ -43,6 +43,7 @@ pub(crate) mod serve;
 pub(crate) mod sign;
 pub(crate) mod status;
 pub(crate) mod tail;
+pub(crate) mod test;
 pub(crate) mod token;
 pub(crate) mod top;
 pub(crate) mod trace;

@@ -73,6 +73,7 @@ pub(crate) fn manager(
         log: backend.clone(),
         keys: backend.clone(),
         process: backend,
+        observed: Default::default(),
     })
 }
 

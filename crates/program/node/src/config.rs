@@ -118,6 +118,8 @@ pub struct Config {
     pub log: Log,
     /// The directory for access logs. Without it, they go to the standard output.
     pub(crate) access_logs: Option<telemetry::Directory>,
+    /// The traffic history.
+    pub(crate) history: telemetry::HistoryOptions,
     /// How requests are traced, if they are.
     pub(crate) tracing: Option<telemetry::TracingSettings>,
     /// How viewers find it.
@@ -160,6 +162,7 @@ impl Config {
         let listen = flags.listen.or(file.mesh.listen).unwrap_or(([0, 0, 0, 0], 7400).into());
         let lease = flags.lease.or(file.mesh.lease_seconds);
         let times = times(lease, flags.recheck.or(file.mesh.recheck_seconds))?;
+        let history = file.logs.history(&data_dir)?;
         let access_logs = file.logs.directory(&data_dir)?;
         let cache = file.cache.settings(flags.memory_mib, flags.disk_gib, &data_dir)?;
         Ok(Config {
@@ -202,6 +205,7 @@ impl Config {
                 level: flags.log_level.or(file.log.level).unwrap_or_default(),
             },
             access_logs,
+            history,
             tracing: file.tracing.settings()?,
             routing: file.routing.settings(file.http.advertise)?,
             dns: file.dns.map(DnsTable::settings).transpose()?,

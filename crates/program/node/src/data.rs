@@ -8,3 +8,4 @@ pub mod migration;
 pub mod lost_log;
 pub(crate) mod access_keys;
 pub(crate) mod audit_file;
+pub(crate) mod incidents_file;

@@ -10,3 +10,4 @@ pub(crate) mod certificates;
 pub(crate) mod certificate_wait;
 pub(crate) mod orders;
 pub(crate) mod session_keys;
+pub(crate) mod expiring_files;

@@ -2,6 +2,8 @@
 
 pub(crate) mod caches;
 mod explain;
+mod history;
+mod incidents;
 mod keys;
 mod origins;
 mod regions;
@@ -26,11 +28,14 @@ use wire::routing::{GetDistances, GetRoute};
 use wire::traffic::GetKeyErrors;
 
 use crate::data::access_keys::AccessKeys;
+use crate::data::incidents_file::IncidentsFile;
 use crate::mesh::relay::Relay;
 use crate::pki::certify::Certifier;
+use crate::pki::expiring_files::ExpiringFiles;
 use crate::pki::renewal::Papers;
 use crate::pki::vault::Vault;
 use crate::routing::Routing;
+use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
 
 /// What the handlers read.
@@ -40,6 +45,9 @@ pub(crate) struct Sources {
     pub(crate) follow: Arc<Follow>,
     pub(crate) store: Arc<Store>,
     pub(crate) journal: Arc<Journal>,
+    pub(crate) history: Arc<HistoryService>,
+    pub(crate) incidents: IncidentsFile,
+    pub(crate) certificate_files: Arc<ExpiringFiles>,
     pub(crate) routing: Routing,
     /// The vault, if this node may export its secrets.
     pub(crate) exportable: Option<Arc<Vault>>,
@@ -58,6 +66,8 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     let (mut handlers, node) = (Handlers::default(), Arc::new(sources));
     caches::register(&mut handlers, &node);
     explain::register(&mut handlers, &node);
+    history::register(&mut handlers, &node.history);
+    incidents::register(&mut handlers, &node);
     keys::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
     regions::register(&mut handlers, &node);

@@ -90,6 +90,7 @@ async fn start(
         certificates,
         countries,
         journal: services.journal.clone(),
+        certificate_files: services.certificate_files.clone(),
         is_edge: me.tiers.contains(Tier::Edge),
     };
     let control = Control::new(reloader, sockets);
@@ -102,6 +103,7 @@ async fn start(
     let services = Arc::new(services);
     let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
     services.manager.get_or_init(|| manager.clone());
+    tasks.spawn(offload::run(manager.notify()).map(Ok));
     let protection = protection(&config, &foundation)?;
     let operators =
         tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned().boxed()));

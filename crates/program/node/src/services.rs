@@ -30,6 +30,7 @@ use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
 use crate::config::{CacheSettings, Config, OriginSettings};
 use crate::data::access_keys::{AccessKeys, SharedKeys};
+use crate::data::incidents_file::IncidentsFile;
 use crate::mesh::commands::Commands;
 use crate::mesh::connectors::Connectors;
 use crate::mesh::dispatcher::Parts;
@@ -41,6 +42,7 @@ use crate::pki::certificate_wait::CertificateWait;
 use crate::pki::certify::Certifier;
 use crate::pki::certify::enrolment::SecretEnrolment;
 use crate::pki::certify::keyring::Keyring;
+use crate::pki::expiring_files::ExpiringFiles;
 use crate::pki::vault::Vault;
 use crate::queries::{self, Sources};
 use crate::routing::Routing;
@@ -49,6 +51,7 @@ use crate::routing::measurements::Measurements;
 use crate::serving::authenticator::Authenticator;
 use crate::serving::canary::{Canary, Samples};
 use crate::serving::countries::Atlas;
+use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
 use crate::system::files;
 use crate::system::host::Machine;
@@ -89,6 +92,10 @@ pub(crate) struct Services {
     pub(crate) metrics: Arc<telemetry::Metrics>,
     /// Counts and logs the answered requests.
     pub(crate) journal: Arc<Journal>,
+    /// Writes its history, and answers for it.
+    pub(crate) history: Arc<HistoryService>,
+    /// The certificates that it reads from files.
+    pub(crate) certificate_files: Arc<ExpiringFiles>,
     /// Has other nodes check some cache hits.
     pub(crate) canary: Arc<Canary>,
     /// Sends queries to one node or to all.
@@ -153,7 +160,8 @@ impl Services {
         let relay = Arc::new(relay(foundation, &gossip, &neighbours, nodes.clone()));
         let outbound = origins(config, admin, relay.clone())?;
         let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
-        let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
+        let journal =
+            journal(config, &foundation.me, &metrics, &canary, origins.clone(), countries.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
         let outliers = Arc::<serve::Outliers>::default();
         let world = Arc::new(World {
@@ -195,6 +203,13 @@ impl Services {
         let services = Services {
             access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
             manager: Arc::default(),
+            history: HistoryService::new(
+                journal.history.clone(),
+                follow.clone(),
+                nodes.clone(),
+                &config.name,
+            ),
+            certificate_files: Arc::new(ExpiringFiles::of(config)),
             vault: Arc::new(vault(config, foundation, &follow, &neighbours)?),
             gossip,
             neighbours,
@@ -235,6 +250,9 @@ impl Services {
             exportable: (config.admin.allows_key_export && self.vault.is_for_edge())
                 .then(|| self.vault.clone()),
             counting: Arc::default(),
+            history: self.history.clone(),
+            certificate_files: self.certificate_files.clone(),
+            incidents: IncidentsFile::open(&config.data_dir),
             certifier: self.certifier.clone(),
             certificates: self.certificates.clone(),
             papers: foundation.papers.clone(),
@@ -328,7 +346,9 @@ fn journal(
     metrics: &Arc<telemetry::Metrics>,
     canary: &Arc<Canary>,
     origins: Arc<dyn ports::Origins>,
+    countries: Arc<Atlas>,
 ) -> anyhow::Result<Arc<Journal>> {
+    let history = Arc::new(telemetry::History::new(&config.history, countries));
     let lost = Arc::new(AtomicU64::new(0));
     let node = config.name.as_str().to_owned();
     let traces = config.tracing.clone();
@@ -338,6 +358,7 @@ fn journal(
         edge: node,
         directory: config.access_logs.clone(),
         sink: Box::new(Elsewhere { streams, traces }),
+        history: Some(history.clone()),
         room: Room {
             memory_bytes: config.cache.memory_bytes,
             disk_bytes: config.cache.disks.iter().map(|disk| disk.bytes).sum(),
@@ -347,7 +368,14 @@ fn journal(
     let traced = config.tracing.as_ref().map_or(0.0, |tracing| tracing.share);
     let lacks_countries = me.tiers.contains(Tier::Edge) && config.countries_file.is_none();
     let (metrics, canary) = (metrics.clone(), canary.clone());
-    Ok(Arc::new(Journal::new(metrics, canary, (access_logs, lost), traced, lacks_countries)))
+    Ok(Arc::new(Journal::new(
+        metrics,
+        canary,
+        (access_logs, lost),
+        history,
+        traced,
+        lacks_countries,
+    )))
 }
 
 /// Where records of requests are sent.

@@ -7,3 +7,4 @@ pub mod trial;
 pub(crate) mod journal;
 pub(crate) mod canary;
 pub(crate) mod shields;
+pub(crate) mod history;

@@ -15,7 +15,7 @@ pub(crate) fn is_placeholder(text: &str) -> bool {
 }
 
 /// Keys with secrets in or below them, in site files, node files, the APIs and backups.
-const SECRET_KEYS: [&str; 13] = [
+const SECRET_KEYS: [&str; 14] = [
     "CustomHeaders",
     "backup",
     "basic_auth",
@@ -24,6 +24,7 @@ const SECRET_KEYS: [&str; 13] = [
     "header",
     "jwt",
     "key",
+    "notification",
     "pem",
     "request_headers",
     "tracing",
@@ -31,9 +32,9 @@ const SECRET_KEYS: [&str; 13] = [
     "viewer_token_sha256",
 ];
 /// Parts of those keys and of the keys below them, so that misspelt ones count too.
-const SECRET_WORDS: [&str; 13] = [
+const SECRET_WORDS: [&str; 15] = [
     "@", "auth", "cookie", "header", "jwt", "key", "pass", "pem", "secret", "token", "tracing",
-    "user", "value",
+    "notif", "url", "user", "value",
 ];
 /// How API tokens and join tokens begin.
 const TOKEN_PREFIXES: [&str; 2] = ["shoal_", "shoal1-"];

@@ -26,13 +26,14 @@ use crate::distribution::Distribution;
 use crate::function::{FunctionStages, Store};
 use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
 use crate::limits::functions::{FUNCTIONS_MAX, STORES_MAX};
-use crate::limits::management::TOKENS_MAX;
+use crate::limits::management::{NOTIFICATIONS_MAX, TOKENS_MAX};
 use crate::limits::rules::{ADDRESS_SETS_MAX, REDIRECT_LISTS_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
 use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
 use crate::mesh_settings::MeshSettings;
 use crate::misfit::Misfit;
 use crate::name::{DistributionName, Invalid};
+use crate::notification::Notification;
 use crate::policy::{CachePolicy, Named, OriginRequestPolicy, ResponseHeadersPolicy};
 use crate::real_time_log::RealTimeLogConfig;
 use crate::redirect_list::RedirectList;
@@ -159,6 +160,8 @@ kinds! {
         "redirect_list" "redirect_lists" "redirect list" REDIRECT_LISTS_MAX,
     OriginAccessControl(OriginAccessControl, DefinitionName)
         "origin_access_control" "origin_access_controls" "origin access control" POLICIES_MAX,
+    Notification(Notification, DefinitionName)
+        "notification" "notifications" "notification" NOTIFICATIONS_MAX,
 }
 
 impl Kind {
@@ -223,10 +226,16 @@ impl Document {
         if let Document::Distribution(distribution) = self { Some(distribution) } else { None }
     }
 
+    /// The notification, if it is one.
+    pub fn as_notification(&self) -> Option<&Notification> {
+        if let Document::Notification(notification) = self { Some(notification) } else { None }
+    }
+
     /// The same with placeholders for its secrets.
     pub fn without_secrets(&self) -> Document {
         match self {
             Document::Distribution(site) => site.without_secrets().into(),
+            Document::Notification(notification) => notification.without_secrets().into(),
             Document::Token(token) => Token { digest: None, ..Token::clone(token) }.into(),
             _ => self.clone(),
         }
@@ -234,6 +243,10 @@ impl Document {
 
     /// Replaces placeholders by the secrets in `known`, the present document of this resource.
     pub fn complete_from(&mut self, known: Option<&Document>) -> Result<(), Misfit> {
+        if let Document::Notification(notification) = self {
+            return Arc::make_mut(notification)
+                .complete_from(known.and_then(Document::as_notification));
+        }
         let Document::Distribution(distribution) = self else { return Ok(()) };
         let known = known.and_then(Document::as_distribution);
         Arc::make_mut(distribution).complete_from(known.map(Arc::as_ref))

@@ -40,3 +40,9 @@ pub const CLOUDFRONT_BODY_BYTES_MAX: usize = 1024 * 1024;
 pub const INVALIDATION_BATCHES_MAX: usize = 1_000;
 /// Bytes of those of all sites. Beyond it, the one with the most bytes loses its oldest.
 pub const INVALIDATION_BATCHES_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Notifications of a mesh.
+pub const NOTIFICATIONS_MAX: usize = 20;
+/// Days for which a node keeps the traffic of each site: 13 months.
+pub const HISTORY_DAYS: u32 = 397;
+/// Seconds for which an edge keeps errors, refusals and slow requests: three days.
+pub const REQUEST_LOG_SECONDS_MAX: u32 = 259_200;

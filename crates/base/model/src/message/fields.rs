@@ -16,7 +16,7 @@ use std::sync::LazyLock;
 use bytes::{BufMut, Bytes};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 
-pub use metadata::RequestMetadata;
+pub use metadata::{REQUEST_ID, RequestMetadata};
 pub use name_set::NameSet;
 pub use patched::{Common, Patched};
 pub use request::{HeadSize, RequestHeaders};

@@ -147,6 +147,11 @@ pub struct Distribution {
     /// The access log. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logging: Option<Logging>,
+    /// How long edges keep errors, refusals and slow requests with their viewers' addresses, for
+    /// `shoal tail --last`. The default and maximum is three days, and 0 keeps none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(minimum = 0, maximum = 259_200))]
+    pub request_log_seconds: Option<u32>,
     /// The edges to which viewers are routed. Other edges still serve viewers who reach them.
     #[serde(default, skip_serializing_if = "PriceClass::is_all")]
     #[cfg_attr(feature = "schema", schema(default = "PriceClass_All"))]
@@ -255,6 +260,7 @@ impl Distribution {
             http_version: None,
             geo_restriction: None,
             logging: None,
+            request_log_seconds: None,
             price_class: PriceClass::All,
             cache_share: CacheShare::default(),
             aliases_share_cache: false,

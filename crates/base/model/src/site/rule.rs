@@ -9,6 +9,7 @@ mod password;
 mod path;
 mod rate_limit;
 mod status;
+mod summary;
 mod target;
 mod values;
 mod variables;

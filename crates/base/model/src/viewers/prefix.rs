@@ -55,6 +55,16 @@ impl Prefix {
         }
     }
 
+    /// The fewest prefixes that cover the addresses from `first` to `last`; `None` if that is no range.
+    pub fn covering(first: IpAddr, last: IpAddr) -> Option<impl Iterator<Item = Prefix>> {
+        let subnets: ipnet::IpSubnets = match (first, last) {
+            (IpAddr::V4(first), IpAddr::V4(last)) => ipnet::Ipv4Subnets::new(first, last, 0).into(),
+            (IpAddr::V6(first), IpAddr::V6(last)) => ipnet::Ipv6Subnets::new(first, last, 0).into(),
+            _ => return None,
+        };
+        (first <= last).then(|| subnets.map(Prefix))
+    }
+
     /// Whether it is an IPv4 prefix.
     pub fn is_ipv4(self) -> bool {
         self.0.addr().is_ipv4()

@@ -29,6 +29,14 @@ impl RuleMatches {
         matched.map(|(index, rule)| (rule.label(index), self.refused >> index & 1 == 1))
     }
 
+    /// Names that stay right when rules are inserted.
+    pub fn stable_labels(&self) -> impl Iterator<Item = String> {
+        let rules = self.distribution.rules.iter().enumerate();
+        rules
+            .filter(|(index, _)| self.matched >> index & 1 == 1)
+            .map(|(_, rule)| rule.stable_label())
+    }
+
     /// The names, with commas between them.
     pub fn names(&self) -> String {
         self.iter().map(|(name, _)| name).collect::<Vec<_>>().join(",")

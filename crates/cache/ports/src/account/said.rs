@@ -30,7 +30,7 @@ pub struct Said {
     pub bytes: u64,
     /// The connection.
     pub channel: Channel,
-    /// The viewer's country, if a real-time log may ask for it.
+    /// The viewer's country, for a real-time log or one in JSON.
     pub country: Option<Country>,
     /// The real-time log that gets a record.
     pub stream: Option<Arc<RealTimeLogConfig>>,

@@ -183,8 +183,9 @@ pub(crate) fn question(
     tier: Tier,
     mode: Mode,
 ) -> Question {
-    headers.metadata.is_background =
-        request.is_background() && world.all_speak(BACKGROUND_PROTOCOL);
+    let is_understood = world.all_speak(BACKGROUND_PROTOCOL);
+    headers.metadata.is_background = request.is_background() && is_understood;
+    headers.metadata.request_id.take_if(|_| !is_understood);
     let applied = request.applied.max(world.ledger.state().applied());
     let CacheRequest { since, party, slice, .. } = *request;
     Question {

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use flow::{Change, Fault};
 use http::StatusCode;
-use model::{CacheKey, Origin};
+use model::{CacheKey, DistributionName, Origin};
 use ports::resolved::Resolved;
-use ports::{Body, Host, Journal, OriginAnswer, OriginError, OriginReport};
+use ports::{Body, BodyError, Chunk, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
 use crate::origin::outgoing::Outgoing;
 use crate::origin::response::Changes;
@@ -98,10 +98,20 @@ pub(crate) async fn with(
         if let Some(turn) = turn {
             turn.end(world, resolved, &answer, latency);
         }
+        let counted = (purpose == Purpose::Viewers).then_some(site);
         if let Body::Stream { .. } = answer.body {
             let host = world.host.clone();
-            let watch = Watch { host, journal: world.journal.clone(), under_way, _place: place };
-            answer.body = answer.body.holding(watch, Watch::broke_off);
+            let watch = Watch {
+                host,
+                journal: world.journal.clone(),
+                under_way,
+                site: counted.cloned(),
+                bytes: 0,
+                _place: place,
+            };
+            answer.body = answer.body.holding(watch, Watch::see);
+        } else if let Some((site, bytes)) = counted.zip(answer.body.bytes()) {
+            world.journal.origin_sent(site, bytes);
         }
         answer
     })
@@ -126,10 +136,29 @@ struct Watch {
     host: Arc<dyn Host>,
     journal: Arc<dyn Journal>,
     under_way: UnderWay,
+    /// Whose traffic the `bytes` are, unless it is a check.
+    site: Option<DistributionName>,
+    bytes: u64,
     _place: Option<Permit<FixedLimit>>,
 }
 
+impl Drop for Watch {
+    fn drop(&mut self) {
+        if let Some(site) = &self.site {
+            self.journal.origin_sent(site, self.bytes);
+        }
+    }
+}
+
 impl Watch {
+    fn see(&mut self, piece: &Result<Chunk, BodyError>) {
+        match piece {
+            Ok(Chunk::Data(data)) => self.bytes += data.len() as u64,
+            Ok(Chunk::Trailers(_)) => {}
+            Err(_) => self.broke_off(),
+        }
+    }
+
     fn broke_off(&self) {
         let (now, dice) = (self.host.now(), self.host.dice() as u64);
         let standing = self.under_way.standing();

@@ -6,6 +6,7 @@ use arrayvec::ArrayString;
 use caching::{CDN_LOOP, Passage};
 use http::header::VIA;
 use http::{HeaderValue, Method};
+use model::fields::REQUEST_ID;
 use model::limits::NAME_BYTES_MAX;
 use model::origin::OriginProtocolPolicy;
 use model::url::with_raw_query;
@@ -116,6 +117,9 @@ impl Outgoing {
         let is_raw = headers.base().metadata.has_raw_query;
         headers.append(VIA, via(world));
         headers.append(CDN_LOOP.clone(), passage(world, distribution).field_value());
+        if let Some(id) = headers.base().metadata.request_id.as_deref().cloned() {
+            headers.append(REQUEST_ID.clone(), id);
+        }
         if resolved.behavior().esi {
             policy::esi::announce(headers.edit());
         }

@@ -22,7 +22,7 @@ pub fn stored(html: &str, method: &Method) -> Response {
 }
 
 /// An error of this node for a browser. The `reason` may quote the request.
-pub(super) fn error(status: StatusCode, reason: &str) -> String {
+pub(super) fn error(status: StatusCode, reason: &str, footer: &str) -> String {
     let mut reason = reason.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     reason.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
     format!(
@@ -34,6 +34,7 @@ pub(super) fn error(status: StatusCode, reason: &str) -> String {
 <body style="font-family: system-ui, sans-serif; max-width: 36em; margin: 15vh auto; padding: 1em">
 <h1>{status}</h1>
 <p>{reason}.</p>
+<p style="overflow-wrap: anywhere"><small>{footer}</small></p>
 "#
     )
 }
@@ -44,7 +45,7 @@ mod tests {
 
     #[test]
     fn reason_stays_text() {
-        let page = error(StatusCode::BAD_GATEWAY, "no <script>&");
+        let page = error(StatusCode::BAD_GATEWAY, "no <script>&", "");
         assert!(page.ends_with("<h1>502 Bad Gateway</h1>\n<p>No &lt;script&gt;&amp;.</p>\n"));
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use http::HeaderValue;
 use http::header::{LOCATION, VARY};
-use model::fields::Common;
+use model::fields::{Common, REQUEST_ID};
 use model::rule::REDIRECT_STATUSES;
 use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
@@ -120,6 +120,16 @@ pub(super) fn function<'a>(
         let Some(function) = request.function.take() else { return response };
         function.on_response(edge, response, account).await
     })
+}
+
+/// Lets the viewer quote a 5xx, or a refusal of this edge.
+pub(super) fn request_id(cx: &mut Exchange, response: &mut Response) {
+    let is_own = || cx.handler == Handler::Edge || cx.account.fault.is_some();
+    if (response.status.is_server_error() || response.status.is_client_error() && is_own())
+        && let Some(id) = cx.edge.world.request_id(&mut cx.account)
+    {
+        response.headers.unpacked().insert(&REQUEST_ID, HeaderValue::clone(id));
+    }
 }
 
 pub(super) fn rules(cx: &mut Exchange, response: &mut Response) {

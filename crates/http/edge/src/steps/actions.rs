@@ -37,6 +37,8 @@ pub(super) fn logs(cx: &mut Context<'_>) -> Flow {
     cx.account.said = access_log::begin(cx.edge, cx.request);
     if cx.request.site().cloudfront_headers {
         cloudfront::begin(&cx.edge.world, cx.account);
+    } else if cx.request.behavior().functions.is_some() {
+        cx.edge.world.request_id(cx.account);
     }
     NEXT
 }

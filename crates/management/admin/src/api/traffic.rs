@@ -1,19 +1,15 @@
 //! What viewers ask for on all nodes, how it is handled, and what would let caches answer more.
 
 use std::net::IpAddr;
-use std::time::Duration;
 
 use axum::Json;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use manage::view::{
-    AdviceQuery, AdviceReport, Handling, Requests, TraceRequest, Traced, Traffic, TrafficQuery,
+    AdviceQuery, AdviceReport, Handling, TraceRequest, Traced, Traffic, TrafficQuery,
     VersionedReport,
 };
-use model::behavior::PathPattern;
-use model::{Invalid, Url};
 use serde::Deserialize;
 use utoipa::IntoParams;
-use wire::traffic;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::extract::{Asked, Authorized, Given, Reply};
@@ -21,7 +17,7 @@ use crate::problem::{Fault, Problem};
 use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    routes!(read_traffic, watch_requests, trace, read_advice, read_handling, read_versioned_files)
+    routes!(read_traffic, trace, read_advice, read_handling, read_versioned_files)
 }
 
 /// Old files served, and bytes saved by deltas
@@ -47,48 +43,6 @@ async fn read_versioned_files(session: Authorized) -> Json<VersionedReport> {
 )]
 async fn read_traffic(session: Authorized, Asked(query): Asked<TrafficQuery>) -> Reply<Traffic> {
     Ok(Json(session.traffic(query).await?))
-}
-
-/// Which requests are wanted.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-struct Wanted {
-    /// Any number, which identifies the watch.
-    watch: u64,
-    /// A status, or a class of them.
-    #[param(example = "5xx")]
-    status: Option<String>,
-    /// Only those that took at least this long.
-    #[serde(default)]
-    slower_ms: u64,
-    /// A pattern for their path.
-    #[param(value_type = Option<String>, example = "/img/*")]
-    path: Option<PathPattern>,
-}
-
-/// Requests of viewers, as they end
-///
-/// The first call starts a watch. Each later call with the same number returns the requests that
-/// have ended since. Poll twice a second: a watch ends after ten seconds without a call.
-#[utoipa::path(
-    get,
-    path = "/v1/requests",
-    tag = "traffic",
-    params(Wanted),
-    responses((status = 200, description = "Since the last time", body = Requests), ReadProblems)
-)]
-async fn watch_requests(session: Authorized, Asked(wanted): Asked<Wanted>) -> Reply<Requests> {
-    let Wanted { watch, status, slower_ms, path } = wanted;
-    let status = status.map(|given| {
-        range(&given).ok_or_else(|| {
-            let detail = format!("status: {given:?} given, expected one such as 404 or 5xx");
-            Problem::new(Fault::Malformed, detail)
-        })
-    });
-    let (status, slower) = (status.transpose()?, Duration::from_millis(slower_ms));
-    let path = path.map(path_pattern).transpose()?;
-    Ok(Json(session.requests(watch, traffic::Wanted { status, slower, path }).await))
 }
 
 /// Request a URL, and follow the request
@@ -165,36 +119,4 @@ async fn read_handling(
     let method = request.method.as_deref().unwrap_or("GET").to_ascii_uppercase().parse();
     let method = method.map_err(|_| malformed("method: expected one such as POST".into()))?;
     Ok(Json(session.handling((&method, &request.url), &fields, request.address).await?))
-}
-
-/// The pattern for the path, if a whole URL was given.
-fn path_pattern(given: PathPattern) -> Result<PathPattern, Invalid> {
-    match given.as_str().contains("://") {
-        true => PathPattern::parse(Url::parse(given.as_str())?.path.without_query()),
-        false => Ok(given),
-    }
-}
-
-/// The lowest and the highest status that `given` means.
-fn range(given: &str) -> Option<(u16, u16)> {
-    if let Some(class) = given.to_ascii_lowercase().strip_suffix("xx") {
-        let class: u16 = class.parse().ok().filter(|class| (1..=5).contains(class))?;
-        return Some((class * 100, class * 100 + 99));
-    }
-    let status = given.parse().ok().filter(|status| (100..=599).contains(status))?;
-    Some((status, status))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn filters_are_read_as_typed() {
-        assert_eq!(range("5XX"), Some((500, 599)));
-        for given in ["/img/*", "https://shop.example/img/*"] {
-            let pattern = path_pattern(PathPattern::parse(given).unwrap()).unwrap();
-            assert_eq!(pattern.as_str(), "/img/*");
-        }
-    }
 }

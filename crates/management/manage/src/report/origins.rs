@@ -48,13 +48,15 @@ impl Session {
             *waiting += u64::from(one.waiting);
         }
         let lines = sums.into_iter().take(OVERLOADS_MAX).map(|((site, id), (limit, waiting))| {
+            let key = format!("origin-overload/{site}/{id}");
             let id = if id == ORIGIN_ID { String::new() } else { format!("{id} ") };
-            format!(
+            let what = format!(
                 "the origin {id}of {site} is overloaded: adaptive concurrency limits cache misses \
                  to {limit} at once, and {waiting} wait"
-            )
+            );
+            Trouble::new(key, what)
         });
-        lines.map(|what| Trouble { what, since: None }).collect()
+        lines.collect()
     }
 
     /// The nodes that cannot connect to an origin, although others can.
@@ -75,14 +77,15 @@ impl Session {
                      {through}: check the origin's firewall and the node's DNS",
                     site.name, endpoint.domain_name, endpoint.port
                 );
-                lines.insert((endpoint, node.clone()), line);
+                let id = format!("origin-route/{node}/{}:{}", endpoint.domain_name, endpoint.port);
+                lines.insert((endpoint, node.clone()), Trouble::new(id, line));
             }
         }
         let more = lines.len().saturating_sub(FALLBACKS_MAX);
         let more = (more > 0)
             .then(|| format!("and {more} more cases of a node that cannot connect to an origin"));
-        let named = lines.into_values().take(FALLBACKS_MAX).chain(more);
-        named.map(|what| Trouble { what, since: None }).collect()
+        let more = more.map(|what| Trouble::new("more/origin routes".into(), what));
+        lines.into_values().take(FALLBACKS_MAX).chain(more).collect()
     }
 
     /// Has an edge of the region request a URL.

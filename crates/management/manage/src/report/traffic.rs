@@ -1,25 +1,23 @@
-//! The requests of all viewers: figures, single requests, and the edge that a viewer is sent to.
+//! The requests of all viewers: figures, traces, and the edge that a viewer is sent to.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join5;
+use futures_util::future::{join, join5};
 use model::traffic::{Rank, RuleCounts};
 use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
 use wire::query::QueryError;
 use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
-use wire::traffic::{
-    GetEnded, GetFigures, GetHealth, GetHops, GetKeyErrors, GetRuleMatches, SendTraced, Wanted,
-};
+use wire::traffic::{GetFigures, GetHealth, GetHops, GetKeyErrors, GetRuleMatches, SendTraced};
 
 use crate::diagnosis::{CertificateError, OriginDetail, Setup, SlowNode};
 use crate::error::{Error, check_range};
 use crate::session::Session;
 use crate::view::{
-    Requests, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery, Trouble,
+    MarkKind, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery, Trouble,
 };
 
 /// The pauses before nodes are asked about a trace.
@@ -43,12 +41,12 @@ impl Session {
         distribution: Option<DistributionName>,
     ) -> Result<Traffic, Error> {
         let (figures, health) = (GetFigures { minutes, by }, GetHealth { minutes });
-        let (mut figures, mut health, rules, fallbacks, overloads) = join5(
+        let (mut figures, mut health, rules, fallbacks, (overloads, reported)) = join5(
             self.nodes.ask_all(&figures),
             self.nodes.ask_all(&health),
             self.rules(minutes),
             self.fallbacks(),
-            self.overloads(),
+            join(self.overloads(), self.reported_problems()),
         )
         .await;
         if self.is_scoped() {
@@ -79,30 +77,27 @@ impl Session {
         let now = self.process.date();
         let mut traffic = Traffic::of(figures.collect(), (&health, &setup), minutes, now);
         traffic.rules = rules;
-        traffic.troubles.extend(fallbacks);
+        traffic.troubles.extend(fallbacks.into_iter().chain(reported));
         let key_errors = self.key_errors().await;
-        traffic
-            .troubles
-            .splice(0..0, self.log_faults().into_iter().chain(key_errors).chain(overloads));
+        traffic.troubles.splice(
+            0..0,
+            self.lost_quorum()
+                .into_iter()
+                .chain(self.log_faults())
+                .chain(key_errors)
+                .chain(overloads),
+        );
         if self.is_scoped() {
-            return Ok(traffic);
+            let marks = self.marks(now.saturating_sub(HOUR).as_secs(), 1).into_iter();
+            let changes = marks
+                .filter(|it| it.kind == MarkKind::Change)
+                .map(|it| SettingChange { at: it.at, what: it.what });
+            return Ok(Traffic { changes: changes.collect(), ..traffic });
         }
         let (settings, changes_truncated) = self.log.settings(now.saturating_sub(HOUR));
         let recent = settings.into_iter().filter(|setting| setting.at + HOUR > now);
         let changes = recent.map(|it| SettingChange { at: it.at.as_secs(), what: it.what });
         Ok(Traffic { changes: changes.collect(), changes_truncated, ..traffic })
-    }
-
-    /// The requests that have ended since the last call for `watch`.
-    pub async fn requests(&self, watch: u64, wanted: Wanted) -> Requests {
-        if !self.is_scoped() {
-            return Requests::of(self.nodes.ask_all(&GetEnded { watch, wanted }).await);
-        }
-        // Or it could take the requests out of somebody else's watch.
-        let watch = self.log.state().secret().mark(&format!("watch {} {watch}", self.name()));
-        let mut all = Requests::of(self.nodes.ask_all(&GetEnded { watch, wanted }).await);
-        all.requests.retain(|request| self.may_see(&request.url));
-        Requests { missed: 0, ..all }
     }
 
     /// Requests a URL at this edge or another, and asks all nodes what they did for it.
@@ -208,6 +203,7 @@ impl Session {
         let own = all.filter(|error| self.token.covers(&error.site));
         let by_url: BTreeMap<_, _> = own.map(|it| ((it.site, it.url), it.cause)).collect();
         let trouble = |((site, url), cause)| Trouble {
+            id: format!("jwks/{site}/{url}"),
             what: format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}"),
             since: None,
         };
@@ -219,7 +215,7 @@ impl Session {
         let live = self.process.facts().into_iter().filter(|(_, (_, is_alive))| *is_alive);
         let trouble = |(name, (facts, _)): (NodeName, (wire::gossip::Facts, bool))| {
             let what = format!("node {name} does not vote, since {}", facts.log_fault?);
-            Some(Trouble { what, since: None })
+            Some(Trouble::new(format!("log/{name}"), what))
         };
         live.filter_map(trouble).collect()
     }

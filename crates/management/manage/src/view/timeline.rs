@@ -5,26 +5,26 @@ use std::collections::BTreeMap;
 use model::DistributionName;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-use wire::timeline::{LATENCY_BOUND, LATENCY_BUCKETS, Step};
-
-const OUTCOMES: [&str; 8] =
-    ["hit", "stale", "revalidated", "miss", "pass", "local", "refused", "failed"];
-const STATUSES: [&str; 5] = ["1xx", "2xx", "3xx", "4xx", "5xx"];
+use wire::history::Totals;
+use wire::timeline::{LATENCY_BOUND, LATENCY_BUCKETS, OUTCOMES, STATUSES};
 
 /// Which traffic is wanted.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct TimelineQuery {
-    /// The time range. Steps have 5 s up to 5 minutes, 1 minute up to an hour, and else 15 minutes.
-    #[param(default = 60, minimum = 1, maximum = 1440)]
+    /// The time range, up to 397 days.
+    #[param(default = 60, minimum = 1, maximum = 571_680)]
     pub minutes: Option<u32>,
+    /// The length of a step: 60 or 900 up to two days, 3600 up to 35 days, or 86400. By default it
+    /// grows with the range, and is 5 up to five minutes.
+    pub step_seconds: Option<u32>,
     /// Only this site.
     #[param(value_type = Option<String>)]
     pub distribution: Option<DistributionName>,
 }
 
-/// The requests of viewers over time. A node counts from its start.
+/// The requests of viewers over time. Steps of 5 s begin at the start of each node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Timeline {
     /// The node's time, in seconds since 1970. The last step is not complete.
@@ -39,6 +39,9 @@ pub struct Timeline {
     pub marks: Vec<Mark>,
     /// Nodes that count too many sites to have all of the wanted ones.
     pub partial: Vec<String>,
+    /// Requests that came too fast to be counted, if all sites are wanted.
+    #[serde(default)]
+    pub uncounted_requests: u64,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
 }
@@ -56,6 +59,9 @@ pub struct TimelineStep {
     pub statuses: BTreeMap<String, u64>,
     /// Requests to origins.
     pub origin_requests: u64,
+    /// Bytes of bodies from origins; not counted in steps of 5 s.
+    #[serde(default)]
+    pub origin_bytes: u64,
     /// Bytes of bodies.
     pub bytes: u64,
     /// The p50 time to first byte, interpolated in a histogram whose bounds double.
@@ -91,26 +97,22 @@ pub enum MarkKind {
 }
 
 impl TimelineStep {
-    /// The sum of what nodes have counted.
-    pub(crate) fn of(began: u64, steps: &[Step]) -> TimelineStep {
-        let outcomes = sum(steps.iter().map(|step| step.outcomes));
-        let latency = sum(steps.iter().map(|step| step.latency));
+    pub(crate) fn of(began: u64, totals: &Totals) -> TimelineStep {
+        let Totals { outcomes, statuses, latency, origin_requests, origin_bytes, bytes, .. } =
+            *totals;
         TimelineStep {
             began,
-            requests: outcomes.iter().sum(),
+            requests: totals.requests(),
             outcomes: named(OUTCOMES, outcomes),
-            statuses: named(STATUSES, sum(steps.iter().map(|step| step.statuses))),
-            origin_requests: steps.iter().map(|step| u64::from(step.origin_requests)).sum(),
-            bytes: steps.iter().map(|step| step.bytes).fold(0, u64::saturating_add),
+            statuses: named(STATUSES, statuses),
+            origin_requests,
+            origin_bytes,
+            bytes,
             p50_ms: quantile_ms(&latency, 0.5),
             p95_ms: quantile_ms(&latency, 0.95),
             p99_ms: quantile_ms(&latency, 0.99),
         }
     }
-}
-
-fn sum<const N: usize>(rows: impl Iterator<Item = [u32; N]>) -> [u64; N] {
-    rows.fold([0; N], |sums, row| std::array::from_fn(|at| sums[at] + u64::from(row[at])))
 }
 
 fn named<const N: usize>(names: [&str; N], counts: [u64; N]) -> BTreeMap<String, u64> {
@@ -141,13 +143,12 @@ mod tests {
 
     #[test]
     fn quantiles_are_of_all_nodes_together() {
-        let node = |millis, requests| {
-            let mut step = Step::default();
-            step.latency[latency_bucket(Duration::from_millis(millis))] = requests;
-            step
-        };
-        let step = TimelineStep::of(0, &[node(1, 90), node(100, 8), node(2_000, 2)]);
+        let mut totals = Totals::default();
+        for (millis, requests) in [(1, 90), (100, 8), (2_000, 2)] {
+            totals.latency[latency_bucket(Duration::from_millis(millis))] = requests;
+        }
+        let step = TimelineStep::of(0, &totals);
         assert_eq!([step.p50_ms, step.p95_ms, step.p99_ms], [0.778, 104.0, 1_536.0].map(Some));
-        assert_eq!(TimelineStep::of(0, &[]).p50_ms, None);
+        assert_eq!(TimelineStep::of(0, &Totals::default()).p50_ms, None);
     }
 }

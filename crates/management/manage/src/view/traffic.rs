@@ -9,7 +9,7 @@ use model::{DistributionName, NodeName, Region};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use wire::query::QueryError;
-use wire::traffic::{Ended, Figures, Health, RULES_MARK};
+use wire::traffic::{Ended, Figures, Health, ID_MARK, RULES_MARK};
 
 use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
 
@@ -79,6 +79,10 @@ pub struct Traffic {
 /// Something that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Trouble {
+    /// Stays the same for as long as it lasts.
+    #[serde(default)]
+    #[schema(examples("origin/shop/web"))]
+    pub id: String,
     /// What it is, and where.
     #[schema(examples("the origin web of shop fails"))]
     pub what: String,
@@ -181,6 +185,41 @@ pub struct EndedRequest {
     /// The rules that it has met.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<String>,
+    /// Its request id. A hit may have none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub id: String,
+    /// Its site; only in the request log.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub distribution: String,
+    /// Its browser, program or bot; only in the request log.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub agent: String,
+}
+
+/// Errors, refusals and slow requests that the edges have kept.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct RequestLog {
+    /// The newest 1,000, in the order of their end.
+    pub requests: Vec<EndedRequest>,
+    /// Whether there may be older ones.
+    pub truncated: bool,
+    /// Those of these sites and this time that came too fast to be kept, whatever the other filters.
+    pub unrecorded: u64,
+    /// Nodes that did not answer.
+    pub silent: Vec<String>,
+}
+
+/// Which requests are wanted: those that meet all conditions.
+#[derive(Clone, Debug, Default)]
+pub struct RequestFilter {
+    /// Status, duration and path.
+    pub wanted: wire::traffic::Wanted,
+    /// The site.
+    pub distribution: Option<DistributionName>,
+    /// The viewer's address.
+    pub address: Option<model::Prefix>,
+    /// A rule that they have met.
+    pub rule: Option<String>,
 }
 
 impl Traffic {
@@ -265,14 +304,23 @@ fn troubles(
         let functions = figures.as_ref().map_or(&[][..], |figures| &figures.functions);
         Node { node: name.as_str(), region, periods, refusals, outages, functions }
     });
-    let say =
-        |trouble: diagnosis::Trouble| Trouble { what: trouble.to_string(), since: trouble.since() };
+    let say = |trouble: diagnosis::Trouble| Trouble {
+        id: trouble.id(),
+        what: trouble.to_string(),
+        since: trouble.since(),
+    };
     diagnose(&nodes.collect::<Vec<_>>(), setup).into_iter().map(say).collect()
 }
 
 fn outages(figures: &Option<Figures>) -> Vec<Outage> {
     let all = figures.iter().flat_map(|figures| figures.outages.iter().cloned());
     all.map(|(distribution, origin, since)| Outage { distribution, origin, since }).collect()
+}
+
+impl Trouble {
+    pub(crate) fn new(id: String, what: String) -> Trouble {
+        Trouble { id, what, since: None }
+    }
 }
 
 impl Volume {
@@ -313,13 +361,12 @@ impl Requests {
 }
 
 impl EndedRequest {
-    fn of(node: &NodeName, ended: Ended) -> EndedRequest {
+    pub(crate) fn of(node: &NodeName, ended: Ended) -> EndedRequest {
         let Ended { at_ms, viewer, method, url, status, bytes, took, outcome, detail } = ended;
         let took_ms = took.as_micros() as f64 / 1_000.0;
         let node = node.to_string();
         let (detail, rules) = detail.split_once(RULES_MARK).unwrap_or((&detail, ""));
-        let (detail, rules) =
-            (detail.into(), rules.split_terminator(',').map(Into::into).collect());
+        let (detail, id) = detail.split_once(ID_MARK).unwrap_or((detail, ""));
         EndedRequest {
             at_ms,
             node,
@@ -330,8 +377,11 @@ impl EndedRequest {
             bytes,
             took_ms,
             outcome,
-            detail,
-            rules,
+            detail: detail.into(),
+            rules: rules.split_terminator(',').map(Into::into).collect(),
+            id: id.into(),
+            distribution: String::new(),
+            agent: String::new(),
         }
     }
 }

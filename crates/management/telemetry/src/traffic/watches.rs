@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ports::Account;
 use ports::account::Url;
-use wire::traffic::{Ended, RULES_MARK, Wanted};
+use wire::traffic::{Ended, ID_MARK, RULES_MARK, Wanted};
 
 /// Concurrent `shoal tail` sessions on one node.
 pub(super) const WATCHES_MAX: usize = 16;
@@ -68,7 +68,9 @@ fn is_wanted(wanted: &Wanted, account: &Account) -> bool {
         && path.as_ref().is_none_or(is_there)
 }
 
-fn ended(account: &Account, at: Duration) -> Ended {
+pub(crate) fn ended(account: &Account, at: Duration) -> Ended {
+    let id =
+        account.request_id.as_ref().and_then(|id| Some(ID_MARK.to_owned() + id.to_str().ok()?));
     let rules = account.rules.as_ref().map(|rules| RULES_MARK.to_owned() + &rules.names());
     Ended {
         at_ms: at.as_millis() as u64,
@@ -79,6 +81,8 @@ fn ended(account: &Account, at: Duration) -> Ended {
         bytes: account.sent_bytes,
         took: account.took,
         outcome: account.outcome().as_str().to_owned(),
-        detail: account.detail.unwrap_or_default().to_owned() + &rules.unwrap_or_default(),
+        detail: account.detail.unwrap_or_default().to_owned()
+            + &id.unwrap_or_default()
+            + &rules.unwrap_or_default(),
     }
 }

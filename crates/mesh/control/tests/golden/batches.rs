@@ -184,6 +184,17 @@ fn keys_for_outages_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn notifications_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["request_log_seconds"] = json!(3_600);
+    let url = "https://hooks.example/a";
+    let ops =
+        json!({ "name": "ops", "url": url, "format": "json", "secret": "s", "heartbeat_url": url });
+    let documents = [document(Kind::Distribution, site), document(Kind::Notification, ops)];
+    check("notifications-1", &envelope(961, documents.map(Change::put).into()));
+}
+
+#[test]
 fn records_and_invalidations_of_cloudfronts_api_are_read_and_written_as_they_were() {
     let mut site = plain();
     for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {

@@ -18,6 +18,8 @@ const UNKNOWN_VIEWER: &str = "x-forwarded-shoal-unknown";
 const POOL_MEMBER: &str = "x-forwarded-shoal-member";
 /// Since protocol 6.
 const BACKGROUND: &str = "x-forwarded-shoal-background";
+/// Since protocol 6. Origins get it too.
+const REQUEST_ID: &str = "shoal-request-id";
 const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
 const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
 const PREFETCH: &str = "shoal-prefetch";
@@ -49,7 +51,7 @@ pub fn ordinary_bytes(answer: &HeaderMap) -> Option<u64> {
 fn is_internal(name: &HeaderName) -> bool {
     match name.as_str() {
         RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
-        | BACKGROUND | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
+        | BACKGROUND | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
         _ => name == CONTEXT,
     }
 }
@@ -65,12 +67,14 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         is_unknown_viewer,
         pool_member,
         rule_headers,
+        request_id,
     } = &headers.metadata;
     let bytes = |value: &HeaderValue| value.as_bytes().to_vec();
     let lines = [
         // It holds for one hop: an older node passes it on, and does not have it in its key.
         (RAW_QUERY, has_raw_query.then(|| tier.as_str().into())),
         (RULE_HEADERS, rule_headers.as_deref().map(bytes)),
+        (REQUEST_ID, request_id.as_deref().map(bytes)),
         (UNKNOWN_VIEWER, is_unknown_viewer.then(|| "1".into())),
         (POOL_MEMBER, pool_member.map(|mark| format!("{mark:016x}").into())),
         (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
@@ -107,6 +111,7 @@ pub(super) fn decode(question: &mut Question) {
         is_background: map.contains_key(BACKGROUND),
         is_unknown_viewer: map.contains_key(UNKNOWN_VIEWER),
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
+        request_id: map.get(REQUEST_ID).cloned().map(Arc::new),
         rule_headers: map.get(RULE_HEADERS).cloned().map(Arc::new),
     };
     remove_internal(&mut question.headers);

@@ -14,7 +14,7 @@ const EVERYDAY: [(&str, &str); 12] = [
     ("get", "sites"),
     ("purge", "'/img/*' --site shop"),
     ("status", "--watch"),
-    ("top", "--last 1h"),
+    ("top", "--last 30d --by country"),
     ("tail", "--status 5xx"),
     ("trace", "https://shop.example/cart"),
     ("advise", ""),
@@ -25,7 +25,10 @@ const EVERYDAY: [(&str, &str); 12] = [
 
 /// The other commands, in groups, in the order in which people need them.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Run a mesh", &["demo", "node", "reload", "restart", "move", "retire", "ca", "recover"]),
+    (
+        "Run a mesh",
+        &["demo", "node", "reload", "restart", "move", "retire", "ca", "recover", "test"],
+    ),
     (
         "Serve sites",
         &["tunnel", "import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"],

@@ -1,11 +1,15 @@
 //! `shoal top`: what is wrong, and what viewers ask for, on all nodes.
 
+mod history;
+
 use std::fmt::{self, Display};
 use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::ValueEnum;
 use manage::view::{SettingChange, Traffic, Trouble, Volume};
+use model::DistributionName;
+use model::limits::management::HISTORY_DAYS;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Column, Fit, Left, Right, Table, truncate};
 use terminal::units::{grouped, size};
@@ -36,15 +40,19 @@ const COLUMNS: [(&str, Column); 8] = [
 
 /// Show problems, traffic and the top URLs of all nodes.
 ///
-/// On a terminal it is updated every second until you press Ctrl-C.
+/// On a terminal it is updated every second until you press Ctrl-C. With more than an hour, or with
+/// another ranking than of URLs, it prints the traffic history once.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// The order of URLs.
+    /// The order of URLs, or what is ranked instead.
     #[arg(long, value_enum, default_value = "requests")]
     by: By,
-    /// The time window, up to an hour.
-    #[arg(long, visible_alias = "since", value_name = "TIME", default_value = "5m", value_parser = minutes)]
+    /// The time window, up to 397d.
+    #[arg(long, visible_alias = "since", value_name = "TIME", default_value = "5m", value_parser = |given: &str| when::minutes(given, HISTORY_DAYS))]
     last: u32,
+    /// Only this site.
+    #[arg(long, alias = "distribution", value_name = "NAME")]
+    site: Option<DistributionName>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -59,6 +67,24 @@ enum By {
     Errors,
     /// By responses with a time to first byte above a second.
     Slow,
+    /// Sites.
+    #[value(alias = "sites")]
+    Site,
+    /// URLs, from the history.
+    #[value(alias = "urls")]
+    Url,
+    /// Countries.
+    #[value(alias = "countries")]
+    Country,
+    /// Hosts that viewers come from.
+    #[value(aliases = ["referer", "referrers"])]
+    Referrer,
+    /// Browsers, programs and bots.
+    #[value(aliases = ["user-agent", "agents", "bot"])]
+    Agent,
+    /// Rules.
+    #[value(alias = "rules")]
+    Rule,
 }
 
 impl By {
@@ -68,21 +94,20 @@ impl By {
     }
 }
 
-fn minutes(given: &str) -> Result<u32, String> {
-    let minutes = model::duration::parse(given)
-        .map_err(|invalid| invalid.to_string())?
-        .as_secs()
-        .div_ceil(60);
-    match minutes {
-        1..=60 => Ok(minutes as u32),
-        _ => Err(format!("{given:?}: expected 1m to 60m")),
-    }
-}
-
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
+    let site =
+        arguments.site.as_ref().map_or_else(String::new, |name| format!("&distribution={name}"));
+    match (arguments.by, arguments.last) {
+        (By::Requests | By::Misses | By::Bytes | By::Errors | By::Slow, ..=60) => {}
+        (By::Misses | By::Errors | By::Slow, _) => anyhow::bail!(
+            "this order of URLs is only kept for an hour: `shoal tail --last 3d` finds errors and \
+             slow requests"
+        ),
+        _ => return history::show(&arguments, &site, globals).await,
+    }
     let is_live = !globals.json && std::io::stdout().is_terminal();
-    let target = format!("/v1/traffic?minutes={}&by={}", arguments.last, arguments.by.name());
+    let target = format!("/v1/traffic?minutes={}&by={}{site}", arguments.last, arguments.by.name());
     loop {
         let traffic: Traffic = globals.admin.get(&target, DEADLINE).await?;
         let terminal = terminal_size().filter(|_| is_live);
@@ -142,7 +167,7 @@ impl Display for Screen<'_> {
         for url in urls.iter().take(room) {
             let count = match self.by {
                 By::Bytes => size(url.count),
-                By::Requests | By::Misses | By::Errors | By::Slow => grouped(url.count),
+                _ => grouped(url.count),
             };
             ranking.row([count, truncate(&url.url, columns.saturating_sub(13))]);
         }
@@ -193,10 +218,6 @@ pub(super) fn sentence(trouble: &Trouble, now: Duration) -> String {
 /// The shields of one region send requests for viewers of all, so only the mesh has their share.
 fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> [String; 8] {
     let Volume { requests, errors, slow, hits, .. } = volume;
-    let share = |some: &u64, digits: usize| match requests {
-        0 => "-".to_owned(),
-        all => format!("{:.digits$} %", 100.0 * *some as f64 / *all as f64),
-    };
     let time = |ms: Option<u64>| match ms {
         None => "-".to_owned(),
         Some(ms @ ..1_000) => format!("{ms} ms"),
@@ -205,13 +226,21 @@ fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> [String; 8]
     [
         truncate(name, NAME),
         grouped(*requests),
-        share(errors, 1),
-        share(slow, 1),
-        share(hits, 0),
-        origin_requests.map_or_else(String::new, |sent| share(&sent, 0)),
+        share(*errors, *requests, 1),
+        share(*slow, *requests, 1),
+        share(*hits, *requests, 0),
+        origin_requests.map_or_else(String::new, |sent| share(sent.min(*requests), *requests, 0)),
         time(volume.latency_ms),
         time(volume.latency_p95_ms),
     ]
+}
+
+fn share(some: u64, all: u64, digits: usize) -> String {
+    if all == 0 {
+        "-".to_owned()
+    } else {
+        format!("{:.digits$} %", 100.0 * some as f64 / all as f64)
+    }
 }
 
 /// A sentence that begins with a node's name stays as it is.
@@ -247,6 +276,7 @@ mod tests {
         let url = |at| HeavyUrl { url: format!("shop.example/{at}{}", "x".repeat(99)), count: 7 };
         let traffic = Traffic {
             troubles: vec![Trouble {
+                id: String::new(),
                 what: "the origin web of shop fails".into(),
                 since: Some(60),
             }],

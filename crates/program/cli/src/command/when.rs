@@ -11,6 +11,16 @@ pub(crate) fn date(at: Duration) -> String {
     format!("{:02} {:.3} {} {hour:02}:{minute:02}:{second:02}", at.day(), at.month(), at.year())
 }
 
+/// Parses a time range of up to `days_max` into minutes.
+pub(crate) fn minutes(given: &str, days_max: u32) -> Result<u32, String> {
+    let minutes = model::duration::parse(given)
+        .map_err(|invalid| invalid.to_string())?
+        .as_secs()
+        .div_ceil(60);
+    let minutes = u32::try_from(minutes).ok().filter(|it| (1..=days_max * 1_440).contains(it));
+    minutes.ok_or_else(|| format!("{given:?}: expected 1m to {days_max}d"))
+}
+
 /// Formats how long before `now` it was: `3 min ago`.
 pub(crate) fn ago(at: Duration, now: Duration) -> String {
     match now.saturating_sub(at) {

@@ -1,4 +1,4 @@
-//! `[logs]` in a node's file: where access logs are written.
+//! `[logs]` in a node's file: where access logs are written, and the size of the history.
 
 use std::path::{Path, PathBuf};
 
@@ -19,9 +19,23 @@ pub(super) struct LogsTable {
     /// Size of all files. Beyond it, the oldest are deleted.
     #[schema(default = 1024, minimum = 100, maximum = 1048576)]
     size_mib: Option<u64>,
+    /// Largest size of the traffic history and the request log, in `DATA_DIR/history`.
+    #[schema(default = 2048, minimum = 16, maximum = 1048576)]
+    history_mib: Option<u64>,
 }
 
 impl LogsTable {
+    pub(super) fn history(&self, data_dir: &Path) -> anyhow::Result<telemetry::HistoryOptions> {
+        let mebibytes = self.history_mib.unwrap_or(2048);
+        if !(16..=MIB_MAX).contains(&mebibytes) {
+            bail!("logs.history_mib: {mebibytes} given, expected 16 to {MIB_MAX}");
+        }
+        Ok(telemetry::HistoryOptions {
+            directory: data_dir.join("history"),
+            bytes_max: mebibytes << 20,
+        })
+    }
+
     /// Checks the table. `-` is the standard output; the default is a directory in `data_dir`.
     pub(super) fn directory(self, data_dir: &Path) -> anyhow::Result<Option<telemetry::Directory>> {
         let mebibytes = self.size_mib.unwrap_or(1024);

@@ -89,7 +89,7 @@ pub(super) struct File {
     /// The node's own log, on standard error.
     #[serde(default)]
     pub(super) log: LogTable,
-    /// Access logs of sites.
+    /// Access logs of sites, and the traffic history.
     #[serde(default)]
     pub(super) logs: LogsTable,
     /// OpenTelemetry traces.
@@ -140,7 +140,7 @@ pub(super) struct HttpTable {
     #[serde(default)]
     #[schema(value_type = Vec<String>, max_items = 4)]
     pub(super) advertise: Vec<IpAddr>,
-    /// MaxMind database, or CSV table of prefixes, with the countries of viewers.
+    /// MaxMind database, or CSV table of prefixes or ranges, with the countries of viewers.
     #[schema(value_type = Option<String>)]
     pub(super) countries_file: Option<PathBuf>,
     /// Prefixes of proxies whose `X-Forwarded-*` headers are trusted, such as `10.0.0.0/8`.

@@ -74,6 +74,7 @@ pub(crate) fn start(
     }
     endless(allocator::watch(config.cache.memory_bytes).boxed());
     endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
+    endless(services.history.clone().run().boxed());
     endless(sweep(services.edge.clone()).boxed());
     endless(sweep_disks(world.clone(), services.store.clone()).boxed());
     for secret in services.voter_secrets() {

@@ -39,6 +39,7 @@ pub(crate) struct Reloader {
     pub(crate) certificates: Option<Arc<tokio::sync::Mutex<Supply>>>,
     pub(crate) countries: Arc<Atlas>,
     pub(crate) journal: Arc<Journal>,
+    pub(crate) certificate_files: Arc<crate::pki::expiring_files::ExpiringFiles>,
     pub(crate) is_edge: bool,
 }
 
@@ -61,6 +62,7 @@ impl Reloader {
         self.admin_access.send_replace(access);
         self.viewers
             .send_modify(|viewers| *viewers = config.viewer_settings(viewers.limits.connections));
+        self.certificate_files.reload(config);
         self.countries.replace(&files.countries);
         let lacks_countries = self.is_edge && config.countries_file.is_none();
         self.journal.lacks_countries.store(lacks_countries, Ordering::Relaxed);

@@ -112,7 +112,7 @@ impl Servers {
     }
 }
 
-/// Writes what is still in memory: objects of the cache, and lines of access logs.
+/// Writes what is still in memory: objects of the cache, lines of access logs, and the history.
 async fn finish_writing(services: &Services) {
     let (store, journal) = (services.store.clone(), services.journal.clone());
     let write = move || {
@@ -122,6 +122,7 @@ async fn finish_writing(services: &Services) {
     if timeout(LAST_WRITES, spawn_blocking(write)).await.is_err() {
         tracing::warn!("a disk is slow: the last objects or lines of access logs are not written");
     }
+    drop(timeout(LAST_WRITES, services.history.stop()).await);
 }
 
 /// Waits until a background task fails, which stops the node, and returns the error.

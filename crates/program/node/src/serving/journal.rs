@@ -28,6 +28,8 @@ pub(crate) struct Journal {
     hits: [AtomicU64; 3],
     /// Write down requests of viewers.
     pub(crate) access_logs: telemetry::Keeper,
+    /// Traffic and failed requests on disk.
+    pub(crate) history: Arc<telemetry::History>,
     lost_by_streams: Arc<AtomicU64>,
     /// The share of viewers' requests that are traced, as the bits of an `f64`.
     traced: AtomicU64,
@@ -45,6 +47,7 @@ impl Journal {
         metrics: Arc<telemetry::Metrics>,
         canary: Arc<Canary>,
         (access_logs, lost_by_streams): (telemetry::Keeper, Arc<AtomicU64>),
+        history: Arc<telemetry::History>,
         traced: f64,
         lacks_countries: bool,
     ) -> Journal {
@@ -56,6 +59,7 @@ impl Journal {
             requests,
             hits,
             access_logs,
+            history,
             lost_by_streams,
             traced: AtomicU64::new(traced.to_bits()),
             origins,
@@ -115,6 +119,17 @@ impl ports::Journal for Journal {
 
     fn origin_answered(&self, report: &OriginReport<'_>) {
         self.origins.count(report);
+        if !report.is_check {
+            self.history.add_origin_traffic(report.distribution, 1, 0);
+        }
+    }
+
+    fn origin_sent(&self, site: &model::DistributionName, bytes: u64) {
+        self.history.add_origin_traffic(site, 0, bytes);
+    }
+
+    fn new_request_id(&self) -> Option<http::HeaderValue> {
+        Some(telemetry::new_request_id())
     }
 
     /// Recoveries are warnings too, since `shoal serve` logs nothing less.
@@ -143,7 +158,10 @@ impl ports::Journal for Journal {
         }
     }
 
-    fn record(&self, account: Box<Account>) {
+    fn record(&self, mut account: Box<Account>) {
+        if account.request_id.is_none() && telemetry::is_recorded(&account) {
+            account.request_id = self.new_request_id().map(Arc::new);
+        }
         if let Some(target) = &account.target {
             self.origins.asked(target, account.tier);
         }

@@ -15,6 +15,7 @@ use crate::limits::rules::FIXED_ADDRESSES_MAX;
 use crate::limits::secrets::CERTIFICATE_BYTES_MAX;
 use crate::mesh_settings::MeshSettings;
 use crate::misfit::Misfit;
+use crate::notification::Notification;
 use crate::real_time_log::RealTimeLogConfig;
 use crate::redirect_list::RedirectList;
 use crate::token::Token;
@@ -165,6 +166,16 @@ impl Spec for RealTimeLogConfig {
 
     fn check(&self) -> Result<(), Misfit> {
         RealTimeLogConfig::check(self)
+    }
+}
+
+impl Spec for Notification {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn check(&self) -> Result<(), Misfit> {
+        Notification::check(self)
     }
 }
 

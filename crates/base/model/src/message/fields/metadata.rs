@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use http::HeaderValue;
+use http::{HeaderName, HeaderValue};
+
+/// Has the id of a request, for its origin and in errors.
+pub static REQUEST_ID: HeaderName = HeaderName::from_static("shoal-request-id");
 
 /// Travels with the headers of a request, where no viewer, function or origin can reach it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,4 +24,6 @@ pub struct RequestMetadata {
     pub pool_member: Option<u64>,
     /// The headers that rules have set, as `policy::rules::headers` packs them for the cache key.
     pub rule_headers: Option<Arc<HeaderValue>>,
+    /// The id that its edge has given it, which the origin gets.
+    pub request_id: Option<Arc<HeaderValue>>,
 }

@@ -76,6 +76,7 @@ classify! {
     limits:                 Shared,               Staged, Shown,              Allowed;
     geo_restriction:        Shared,               Staged, Shown,              Allowed;
     logging:                Shared,               Staged, Blind(Operations),  DeniedPart(PREFIX);
+    request_log_seconds:    Shared,               Staged, Blind(Operations),  Allowed;
     cloudfront_headers:     Salted,               Staged, Blind(Responses),   Allowed;
     cloudfront_statuses:    Shared,               Staged, Shown,              Allowed;
     versioned_files:        Shared,               Staged, Blind(Responses),   Allowed;

@@ -67,6 +67,8 @@ fn misfit(key: impl Into<String>, problem: impl Into<String>) -> Result<(), Misf
 pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
     aliases(&given.aliases)?;
     origins::all(given)?;
+    let kept = given.request_log_seconds.unwrap_or_default();
+    within("request_log_seconds", kept, 0, crate::limits::management::REQUEST_LOG_SECONDS_MAX)?;
     versioned_files(given)?;
     behavior("default_cache_behavior", given, &given.default_cache_behavior)?;
     if given.default_cache_behavior.path_pattern.is_some() {

@@ -147,6 +147,7 @@ fn elaborate() -> Value {
     written["rules"] = json!([{ "challenge": true }]);
     written["origin_budget"] = json!({ "requests_per_second": 50 });
     written["challenge"] = json!({});
+    written["request_log_seconds"] = json!(60);
     written["crawlers"] = json!([{ "user_agent": "Googlebot", "address_set": "google" }]);
     written["price_class"] = json!("PriceClass_100");
     written["cache_share"] = json!({ "disk_min_percent": 5, "disk_max_percent": 40 });

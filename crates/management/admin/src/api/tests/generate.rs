@@ -22,6 +22,7 @@ use crate::rules::Rule;
     ),
     components(schemas(
         Problem, CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, model::AddressSet,
+        model::Notification,
         model::RedirectList
     )),
     modifiers(&Bearer),

@@ -4,16 +4,33 @@
 import { h, patch, svg } from "./dom.js";
 import * as format from "./format.js";
 
+const DAY = 86_400;
 const HEIGHT = 200;
 const [TOP, RIGHT, BOTTOM, LEFT] = [22, 8, 22, 66];
 /** Distances between the labels of the time axis, in seconds. */
-const TICKS = [10, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 21_600, 43_200];
+const TICKS = [
+  10,
+  30,
+  60,
+  120,
+  300,
+  600,
+  900,
+  1_800,
+  3_600,
+  7_200,
+  14_400,
+  21_600,
+  43_200,
+  ...[1, 2, 7, 14, 28, 56, 112].map((days) => days * DAY),
+];
 const TICK_WIDTH = 64;
 const MARK_LABEL_WIDTH = 56;
 
 /** The values of the grid lines: round numbers from 0 to at least `max`. */
-function gridValues(max, isBinary) {
-  const unit = isBinary ? 1024 ** Math.floor(Math.log2(Math.max(1, max)) / 10) : 1;
+function gridValues(max, isBinary, isRate) {
+  const per = isRate && max > 0 ? ([1, 60, 3_600].find((one) => max * one >= 1) ?? DAY) : 1;
+  const unit = isBinary ? 1024 ** Math.floor(Math.log2(Math.max(1, max)) / 10) : 1 / per;
   const least = (max || 1) / unit / 4;
   const power = 10 ** Math.floor(Math.log10(least));
   const step = unit * power * [1, 2, 2.5, 5, 10].find((factor) => factor * power >= least);
@@ -106,7 +123,7 @@ export class Chart {
     const heights = isStacked
       ? begins.map((_, at) => series.reduce((sum, one) => sum + one.values[at], 0))
       : series.flatMap((one) => one.values);
-    const grid = gridValues(max ?? Math.max(0, ...heights), isBinary);
+    const grid = gridValues(max ?? Math.max(0, ...heights), isBinary, write === format.rate);
     const step = (width - LEFT - RIGHT) / begins.length;
     const scale = {
       step,
@@ -121,7 +138,11 @@ export class Chart {
         y1: scale.y(value),
         y2: scale.y(value),
       }),
-      svg("text", { x: LEFT - 8, y: scale.y(value) + 4, "text-anchor": "end" }, write(value)),
+      svg(
+        "text",
+        { x: LEFT - 8, y: scale.y(value) + 4, "text-anchor": "end" },
+        write(value, Math.max(0, ...heights)),
+      ),
     ];
     const at = begins.indexOf(this.#selected);
     const cursor = {
@@ -146,13 +167,16 @@ export class Chart {
     const { begins, seconds } = this.#data;
     const distance =
       TICKS.find((one) => one >= seconds && (one / seconds) * step >= TICK_WIDTH) ?? TICKS.at(-1);
-    const offset = 60 * new Date().getTimezoneOffset();
-    const isLabelled = (time) => (time - offset) % distance === 0 && x(time) < width - 26;
+    // Steps begin in UTC, so a label in local time may stand within one.
+    const offset = (time) => (seconds < DAY ? 60 * new Date(1000 * time).getTimezoneOffset() : 0);
+    const isLabelled = (time) => (time - offset(time)) % distance < seconds && x(time) < width - 26;
     const label = (time) =>
       svg(
         "text",
         { x: x(time), y: HEIGHT - 5, "text-anchor": "middle" },
-        format.clock(time, distance < 60),
+        (time - offset(time)) % DAY < seconds
+          ? format.day(time, seconds < DAY ? undefined : "UTC")
+          : format.clock(time, distance < 60),
       );
     return begins.filter(isLabelled).map(label);
   }
@@ -212,7 +236,15 @@ export class Chart {
     this.#tooltip.style.cssText = x > width / 2 ? `right: ${width - x + 8}px` : `left: ${x + 24}px`;
     patch(
       this.#tooltip,
-      h("strong", [from, to].map((time) => format.clock(time, seconds < 60)).join(" – ")),
+      h(
+        "strong",
+        seconds >= DAY
+          ? `${format.day(from, "UTC")} (UTC)`
+          : [
+              seconds > 60 && `${format.day(from)} `,
+              [from, to].map((time) => format.clock(time, seconds < 60)).join(" – "),
+            ],
+      ),
       series.map(value),
       marks.filter((one) => one.at >= from && one.at < to).map(mark),
     );

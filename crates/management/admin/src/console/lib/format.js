@@ -20,7 +20,11 @@ const known =
 
 export const number = known(whole.format);
 export const compact = known((value) => short.format(value < 10 ? value.toFixed(2) : value));
-export const rate = known((value) => `${compact(value)}/s`);
+/** In the unit of time in which `largest` is at least one. */
+export const rate = known((value, largest = value) => {
+  const seconds = [1, 60, 3_600].find((one) => largest * one >= 1) ?? (largest ? 86_400 : 1);
+  return `${compact(value * seconds)}/${{ 1: "s", 60: "min", 3600: "h", 86400: "day" }[seconds]}`;
+});
 export const percent = known((value) =>
   value > 0 && value < 0.05 ? "< 0.1 %" : `${tenths.format(value)} %`,
 );
@@ -55,6 +59,13 @@ export const clock = known((time, withSeconds = true) =>
 export const date = known(
   (time) => `${new Date(1000 * time).toLocaleDateString("sv")} ${clock(time)}`,
 );
+
+export const day = (time, timeZone) =>
+  new Date(1000 * time).toLocaleDateString("en-GB", { day: "numeric", month: "short", timeZone });
+
+/** The time of day, with the day unless that is today. */
+export const moment = (time) =>
+  `${day(time) === day(Date.now() / 1000) ? "" : `${day(time)} `}${clock(time)}`;
 
 export const fromNow = known((time) => {
   const seconds = time - Date.now() / 1000;

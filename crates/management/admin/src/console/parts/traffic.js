@@ -2,11 +2,13 @@
 
 import { get } from "../lib/api.js";
 import { Chart } from "../lib/chart.js";
+import { saveCsv } from "../lib/csv.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import { numeric, Table, text } from "../lib/table.js";
 import {
   badge,
+  button,
   card,
   columns,
   empty,
@@ -17,8 +19,19 @@ import {
   tile,
 } from "../lib/widgets.js";
 import { urlLink } from "./links.js";
+import { rankingCard } from "./ranking.js";
 
-const RANGES = { 1: "1 min", 5: "5 min", 15: "15 min", 60: "1 h", 360: "6 h", 1440: "24 h" };
+const RANGES = {
+  1: "1 min",
+  5: "5 min",
+  15: "15 min",
+  60: "1 h",
+  360: "6 h",
+  1440: "24 h",
+  10080: "7 d",
+  43200: "30 d",
+  571680: "13 mo",
+};
 const RANKS = {
   requests: "by requests",
   misses: "by misses",
@@ -28,6 +41,12 @@ const RANKS = {
 };
 /** Nodes keep top URLs and totals for an hour, in whole minutes, of which the last is short. */
 const DETAIL_MINUTES = [5, 60];
+/** Minutes, and the age in seconds of the first request up to which they are shown. */
+const SHORT_RANGES = [
+  [1, 120],
+  [5, 420],
+  [15, 1_200],
+];
 const POLL_SECONDS = 5;
 const { share, percent } = format;
 
@@ -150,17 +169,37 @@ function tiles(total) {
   ];
 }
 
-/** The range, up to an hour, that the traffic so far fills best: a new site's is no sliver. */
+function saveSteps(distribution, steps) {
+  const totals = [
+    "requests",
+    "bytes",
+    "origin_requests",
+    "origin_bytes",
+    "p50_ms",
+    "p95_ms",
+    "p99_ms",
+  ];
+  const counts = [...OUTCOMES, ...STATUSES].map(([name]) => name);
+  const line = (step) => [
+    new Date(1000 * step.began).toISOString(),
+    ...totals.map((key) => step[key]),
+    ...counts.map((key) => step.outcomes[key] ?? step.statuses[key] ?? 0),
+  ];
+  saveCsv(`${distribution ?? "mesh"}-traffic`, [
+    ["began", ...totals, ...counts],
+    ...steps.map(line),
+  ]);
+}
+
+/** The range that the traffic so far fills best: a new site's is no sliver, a quiet one's not empty. */
 async function fittingRange(distribution) {
-  const { steps, now } = await get("/v1/timeline", { minutes: 60, distribution });
-  const age = now - (steps.find((step) => step.requests > 0)?.began ?? now);
-  return (
-    [
-      [1, 120],
-      [5, 420],
-      [15, 1_200],
-    ].find(([, ageMax]) => age <= ageMax)?.[0] ?? 60
-  );
+  for (const minutes of [60, 1_440, 43_200]) {
+    const { steps, now } = await get("/v1/timeline", { minutes, distribution });
+    const first = steps.find((step) => step.requests > 0);
+    if (first)
+      return SHORT_RANGES.find(([, ageMax]) => now - first.began <= ageMax)?.[0] ?? minutes;
+  }
+  return 1;
 }
 
 /**
@@ -170,11 +209,28 @@ async function fittingRange(distribution) {
 export function trafficPanel(page, distribution, { onTraffic, firstRun }) {
   let chosen = Object.keys(RANGES).find((one) => one === page.query.get("range"));
   let by = Object.keys(RANKS).find((one) => one === page.query.get("by")) ?? "requests";
+  let steps = [];
+  const ranking = rankingCard(page, distribution, () => refresh());
   const charts = CHARTS.map((options) => new Chart(options));
-  const [wide, ...narrow] = charts.map((chart, at) => card(CHARTS[at].title, chart.element));
+  const [wide, ...narrow] = charts.map((chart, at) =>
+    card(
+      [
+        CHARTS[at].title,
+        at === 0 && button("Export traffic", () => saveSteps(distribution, steps)),
+      ],
+      chart.element,
+    ),
+  );
   const notes = h("div", { class: "stack" });
   const figures = h("div", { class: "tiles" });
-  const plots = h("div", { class: "stack", hidden: true }, figures, wide, columns(narrow));
+  const plots = h(
+    "div",
+    { class: "stack", hidden: true },
+    figures,
+    wide,
+    columns(narrow),
+    ranking.element,
+  );
   const urlsNote = h("span", { class: "muted" });
   const urls = new Table({
     label: "Top URLs",
@@ -198,7 +254,7 @@ export function trafficPanel(page, distribution, { onTraffic, firstRun }) {
     label: "Purges and changes",
     pageSize: 10,
     columns: [
-      { title: "Time", cell: (one) => format.clock(one.at) },
+      { title: "Time", cell: (one) => format.moment(one.at) },
       { title: "Kind", cell: (one) => badge(one.kind === "purge" ? "warning" : "info", one.kind) },
       {
         title: "What",
@@ -227,7 +283,10 @@ export function trafficPanel(page, distribution, { onTraffic, firstRun }) {
     const [timeline, traffic] = await Promise.all([
       get("/v1/timeline", { minutes, distribution }),
       get("/v1/traffic", { minutes: detailMinutes, by, distribution }),
+      ranking.load(minutes),
     ]);
+    steps = timeline.steps;
+    const uncounted = Math.max(traffic.uncounted_requests, timeline.uncounted_requests);
     plots.hidden = timeline.total.requests === 0;
     patch(
       notes,
@@ -237,11 +296,8 @@ export function trafficPanel(page, distribution, { onTraffic, firstRun }) {
           "warning",
           `Requests are missing: ${format.names(timeline.partial)} count only 1,000 sites one by one.`,
         ),
-      traffic.uncounted_requests > 0 &&
-        notice(
-          "warning",
-          `${format.number(traffic.uncounted_requests)} requests came too fast to be counted.`,
-        ),
+      uncounted > 0 &&
+        notice("warning", `${format.number(uncounted)} requests came too fast to be counted.`),
       plots.hidden && (await firstRun()),
     );
     patch(figures, tiles(timeline.total));

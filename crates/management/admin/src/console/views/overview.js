@@ -7,6 +7,7 @@ import { Table, text } from "../lib/table.js";
 import { card, columns, empty, heading, link, notice } from "../lib/widgets.js";
 import { firstSteps } from "../parts/first-run.js";
 import { siteLink } from "../parts/links.js";
+import { notificationsCard } from "../parts/notifications.js";
 import { trafficPanel, VOLUME_COLUMNS } from "../parts/traffic.js";
 import { verdict } from "../parts/verdict.js";
 
@@ -55,7 +56,13 @@ export function overview(page) {
       top,
       verdict(
         page,
-        { ...latest, troubles: [...latest.troubles, ...meshTroubles(status)] },
+        {
+          ...latest,
+          troubles: [
+            ...latest.troubles,
+            ...(latest.troubles.some(({ id }) => id === "quorum") ? [] : meshTroubles(status)),
+          ],
+        },
         allIsWell(status),
       ),
       running.length > 0 &&
@@ -84,5 +91,6 @@ export function overview(page) {
       card(["Regions", notes[1]], regions.element),
     ),
     panel.lists,
+    notificationsCard(page),
   ];
 }

@@ -1,4 +1,4 @@
-// Viewers' requests on all edges as they end, with filters.
+// Viewers' requests on all edges as they end, or from the request log, with filters.
 
 import { get } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
@@ -15,6 +15,7 @@ import {
   muted,
   notice,
   row,
+  segmented,
   silent,
   submit,
 } from "../lib/widgets.js";
@@ -23,10 +24,15 @@ import { outcomeBadge, statusBadge } from "../parts/states.js";
 
 const POLL_SECONDS = 0.7;
 const ROWS_MAX = 100;
+const RANGES = { 0: "Live", 60: "1 h", 1440: "24 h", 4320: "3 d" };
 const FILTERS = [
   ["status", "Status", "5xx or 404"],
   ["path", "Path", "/img/*"],
   ["slower_ms", "Slower than, ms", "500"],
+  ["distribution", "Site", "shop"],
+  ["address", "Address", "203.0.113.7"],
+  ["rule", "Rule", "its name"],
+  ["id", "Request ID", "from an error page"],
   ["text", "Contains", "host, viewer, edge, miss"],
 ];
 
@@ -40,11 +46,14 @@ const textOf = (one) =>
 export function tail(page) {
   let [rows, missed, isPaused, watch] = [[], 0, false, newWatch()];
   const [notes, counter] = [h("div", { class: "stack" }), muted()];
+  const minutes = () => Number(page.query.get("range")) || null;
+  const isSearch = () => Boolean(minutes() || page.query.get("id"));
+  let searched = null;
   const table = new Table({
     label: "Requests",
     pageSize: ROWS_MAX,
     columns: [
-      { title: "Time", cell: (one) => format.clock(one.at_ms / 1000) },
+      { title: "Time", cell: (one) => format.moment(one.at_ms / 1000) },
       { title: "Status", cell: (one) => statusBadge(one.status) },
       { title: "Result", cell: (one) => outcomeBadge(one.outcome) },
       {
@@ -54,7 +63,11 @@ export function tail(page) {
           `${one.method} `,
           urlLink(one.url),
           " ",
-          muted([one.detail, ...(one.rules ?? [])].filter(Boolean).join(", ")),
+          muted(
+            [one.detail, ...(one.rules ?? []), one.agent, isSearch() && one.id]
+              .filter(Boolean)
+              .join(", "),
+          ),
         ],
       },
       { title: "Took", class: "number", cell: (one) => format.milliseconds(one.took_ms) },
@@ -63,20 +76,37 @@ export function tail(page) {
       { title: "Viewer", cell: (one) => one.viewer },
     ],
     empty: () =>
-      empty(
-        "Waiting for requests",
-        "Send a request to an edge, or loosen the filters. Only requests from now on appear.",
-      ),
+      isSearch()
+        ? empty("None found", "Edges keep errors, refusals and slow requests for up to three days.")
+        : empty(
+            "Waiting for requests",
+            "Send a request to an edge, or loosen the filters. Only requests from now on appear.",
+          ),
   });
   const refresh = page.poll(POLL_SECONDS, async () => {
     const { text = "", ...wanted } = Object.fromEntries(
       FILTERS.map(([name]) => [name, page.query.get(name) ?? undefined]),
     );
     const asked = watch;
-    const ended = await get("/v1/requests", { ...wanted, watch });
+    if (isSearch() && searched === watch) return;
+    const ended = await (isSearch()
+      ? get("/v1/request-log", { ...wanted, minutes: minutes() })
+      : get("/v1/requests", { ...wanted, watch }));
     // The filters were changed meanwhile.
     if (asked !== watch) return;
     const fresh = ended.requests.filter((one) => textOf(one).includes(text.toLowerCase()));
+    pause.hidden = isSearch();
+    if (isSearch()) {
+      searched = watch;
+      patch(notes, silent(ended.silent));
+      patch(
+        counter,
+        ended.truncated && "the newest 1,000 ",
+        "errors, refusals and slow requests",
+        ended.unrecorded > 0 && `; ${format.number(ended.unrecorded)} came too fast`,
+      );
+      return table.update(fresh.reverse());
+    }
     rows = [...fresh.reverse(), ...rows].slice(0, ROWS_MAX);
     missed += ended.missed;
     patch(
@@ -108,7 +138,11 @@ export function tail(page) {
     field(label, input({ name, placeholder, value: page.query.get(name) })),
   );
   return [
-    heading("Live tail"),
+    heading(
+      "Live tail",
+      "Watch requests as they end, or search those that have failed.",
+      segmented("Time range", "range", RANGES, `${minutes() ?? 0}`, (range) => onsubmit({ range })),
+    ),
     h(
       "div",
       { class: "card" },

@@ -49,6 +49,13 @@ impl Known {
                 }
             }
         }
+        // The mesh shows only hashes of their secrets.
+        for own in &site.definitions {
+            let hashed = own.as_notification().map(|it| Document::from(it.with_hashes()));
+            if hashed.is_some_and(|it| documents.get(&own.key()) == Some(&it)) {
+                documents.insert(own.key(), own.clone());
+            }
+        }
         Ok(Known { documents, versions: Some(versions) })
     }
 

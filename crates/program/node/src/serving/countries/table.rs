@@ -1,4 +1,4 @@
-//! A table of address prefixes and their countries, as CSV from a script or a spreadsheet.
+//! A table of address prefixes or ranges and their countries, as CSV from a script or a spreadsheet.
 //!
 //! The first row with a prefix decides the delimiter and the two columns that count. Lines before
 //! it are a title or a header. After it, a row that cannot be read is an error: skipping it would
@@ -27,6 +27,8 @@ struct Layout {
     delimiter: u8,
     first_line: usize,
     prefix_column: usize,
+    /// Whether that has the first address of a range, and the next column the last, as with DB-IP.
+    has_ranges: bool,
     country_column: usize,
 }
 
@@ -42,7 +44,7 @@ pub(super) fn parse(text: &str) -> anyhow::Result<CountryTable> {
         ensure!(rows.len() < COUNTRIES_LINES_MAX, "expected {COUNTRIES_LINES_MAX} rows at most");
         let was_quoted = is_quoted;
         is_quoted ^= content.matches('"').count() % 2 == 1;
-        let (prefix, country) = match layout.row(splitter.split(content)?).with_context(at_line) {
+        let (prefixes, country) = match layout.row(splitter.split(content)?).with_context(at_line) {
             Ok(row) => row,
             Err(error) if was_quoted => {
                 deferred = deferred.or(Some(error)).filter(|_| is_quoted);
@@ -53,7 +55,7 @@ pub(super) fn parse(text: &str) -> anyhow::Result<CountryTable> {
         if valid.insert(country) {
             check_code(country).with_context(at_line)?;
         }
-        rows.push(CountryRow { prefix, country, line });
+        rows.extend(prefixes.into_iter().map(|prefix| CountryRow { prefix, country, line }));
     }
     deferred.map_or(Ok(()), Err)?;
     CountryTable::new(rows).map_err(|CountryConflict { first, second }| {
@@ -93,22 +95,29 @@ impl Layout {
             let cells = splitter.split(row)?;
             let prefix_column = cells.iter().position(looks_like_address);
             let Some(prefix_column) = prefix_column.filter(|_| cells.len() > 1) else { continue };
-            ensure!(
-                !cells.get(prefix_column + 1).is_some_and(looks_like_address),
-                "ranges of addresses are not supported: {EXPECTED}, or use the .mmdb file"
-            );
-            let country_column = country_column(cells, &named)?.unwrap_or(prefix_column + 1);
-            return Ok(Layout { delimiter, first_line, prefix_column, country_column });
+            let has_ranges = cells.get(prefix_column + 1).is_some_and(looks_like_address);
+            let country_column = country_column(cells, &named)?
+                .unwrap_or(prefix_column + 1 + usize::from(has_ranges));
+            return Ok(Layout { delimiter, first_line, prefix_column, has_ranges, country_column });
         }
         bail!(EXPECTED)
     }
 
-    fn row(&self, cells: &StringRecord) -> anyhow::Result<(Prefix, Country)> {
+    fn row(&self, cells: &StringRecord) -> anyhow::Result<(Vec<Prefix>, Country)> {
         let cell = |column| cells.get(column).context(EXPECTED);
         let (network, code) = (cell(self.prefix_column)?, cell(self.country_column)?);
-        let prefix = prefix(network).map_err(|why| anyhow!("{why}, found {network:?}"))?;
+        let prefixes = if self.has_ranges {
+            let last = cell(self.prefix_column + 1)?;
+            let ends = network.parse().ok().zip(last.parse().ok());
+            let range = ends.and_then(|(first, last)| Prefix::covering(first, last));
+            range
+                .with_context(|| format!("{network:?} to {last:?} is no range of addresses"))?
+                .collect()
+        } else {
+            vec![prefix(network).map_err(|why| anyhow!("{why}, found {network:?}"))?]
+        };
         let no_code = || format!("expected a country code of two letters like CH, found {code:?}");
-        Ok((prefix, country(code).with_context(no_code)?))
+        Ok((prefixes, country(code).with_context(no_code)?))
     }
 }
 
@@ -248,11 +257,23 @@ mod tests {
             ("::ffff:10.0.0.0/104,CH", "line 1: expected an IPv4 prefix in IPv4 form"),
             ("10.0.0.0/8,CHE", "line 1: expected a country code of two letters like CH, found"),
             ("10.0.0.0/8,NA,US", "line 1: NA or US may be the country"),
-            ("1.0.0.0,1.0.0.255,AU", "line 1: ranges of addresses are not supported"),
+            ("1.0.0.9,1.0.0.1,AU", "line 1: \"1.0.0.9\" to \"1.0.0.1\" is no range"),
             ("10.0.0.0/8,CH\n::/0,CH\n10.0.0.0/8,DE", "line 3: line 1 has another country"),
         ] {
             let error = format!("{:#}", parse(text).unwrap_err());
             assert!(error.starts_with(words), "{text}: {error}");
+        }
+    }
+
+    #[test]
+    fn ranges_of_db_ip_are_read() {
+        let table =
+            parse("1.0.0.0,1.0.0.4,AU\n1.0.0.5,1.0.3.255,CN\n::,1fff::,ZZ\n2001::,2001::9,JP")
+                .unwrap();
+        for (address, code) in
+            [("1.0.0.4", "AU"), ("1.0.0.5", "CN"), ("2001::9", "JP"), ("2001::a", "")]
+        {
+            assert_eq!(table.of(address.parse().unwrap()), country(code), "{address}");
         }
     }
 }

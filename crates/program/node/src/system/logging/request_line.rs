@@ -3,8 +3,8 @@
 //! As text it has columns: time, viewer, method, URL, status, bytes, duration, outcome,
 //! distribution, and sometimes a detail: why the request failed, or why its response was not
 //! stored. Of a WebSocket, it says who ended it, and is followed by the bytes that the viewer sent.
-//! Last are the rules that it has met. A missing value is a `-`. As JSON the same values are
-//! fields.
+//! Last are the rules that it has met, and `id=` with its request id. A missing value is a `-`. As
+//! JSON the same values are fields.
 
 use std::fmt::{self, Debug};
 use std::time::Duration;
@@ -39,6 +39,7 @@ pub(crate) fn log(account: &Account) {
         detail = account.detail.map(display),
         received_bytes = account.received_bytes,
         rules = account.rules.as_ref().map(|rules| display(rules.names())),
+        request_id = account.request_id.as_ref().and_then(|id| id.to_str().ok()).map(display),
     );
 }
 
@@ -76,6 +77,10 @@ struct Line<'a, 'b> {
 
 impl Visit for Line<'_, '_> {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
+        if field.name() == "request_id" {
+            self.result = self.result.and(write!(self.writer, " id={value:?}"));
+            return;
+        }
         let missing = " -".repeat(field.index() - self.written);
         let unit = match field.name() {
             name if name.ends_with("_bytes") => "B",

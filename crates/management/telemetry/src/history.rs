@@ -1,0 +1,218 @@
+//! What a node remembers on disk: the traffic of each site, and a log of failed requests.
+//!
+//! The thread of the access logs counts in memory (`pending`). Whoever calls [`History::flush`] or
+//! a query moves that into two SQLite files, so no thread that counts ever waits for a disk.
+
+mod agents;
+mod database;
+mod pending;
+mod ranking;
+mod request_log;
+mod rows;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, HashMap};
+use std::mem;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use model::DistributionName;
+use ports::{Account, Countries};
+use wire::history::{BySource, Dimension, FindRequests, RequestRecord, Row, Selection, Totals};
+
+use database::Database;
+pub use database::HistoryError;
+use pending::Pending;
+pub use pending::is_recorded;
+
+/// The request log has one part in so many of the disk space.
+const REQUEST_LOG_SHARE: u64 = 8;
+/// Sites that have metrics of their own.
+const METRIC_SITES_MAX: usize = 1_000;
+
+/// Where a history is kept.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HistoryOptions {
+    /// The directory of its files.
+    pub directory: PathBuf,
+    /// Their size.
+    pub bytes_max: u64,
+}
+
+/// The history of one node. Methods that return a [`HistoryError`] block, as does `flush`.
+pub struct History {
+    countries: Arc<dyn Countries>,
+    pending: Mutex<Pending>,
+    /// Requests and bytes of the last second. Workers count here, so it has a lock of its own.
+    origins: Mutex<HashMap<DistributionName, [u64; 2]>>,
+    /// What has left `pending` since the start.
+    by_site: Mutex<BTreeMap<String, Totals>>,
+    traffic: Mutex<(Database, pending::Minutes)>,
+    requests: Mutex<Database>,
+    problem: Mutex<Option<String>>,
+}
+
+impl History {
+    /// Opens no file yet.
+    pub fn new(options: &HistoryOptions, countries: Arc<dyn Countries>) -> History {
+        let share = options.bytes_max / REQUEST_LOG_SHARE;
+        let file = |name| options.directory.join(name);
+        let traffic =
+            Database::new(file("traffic.sqlite"), rows::SCHEMA, options.bytes_max - share);
+        History {
+            countries,
+            pending: Mutex::default(),
+            origins: Mutex::default(),
+            by_site: Mutex::default(),
+            traffic: Mutex::new((traffic, HashMap::new())),
+            requests: Mutex::new(Database::new(
+                file("requests.sqlite"),
+                request_log::SCHEMA,
+                share,
+            )),
+            problem: Mutex::default(),
+        }
+    }
+
+    /// Counts requests, with the time at which each ended.
+    pub fn add(&self, accounts: &[(Box<Account>, Duration)]) {
+        lock(&self.pending).add(accounts, &*self.countries);
+    }
+
+    /// Counts `requests` to the origins of `site`, and `bytes` from them.
+    pub fn add_origin_traffic(&self, site: &DistributionName, requests: u64, bytes: u64) {
+        let mut origins = lock(&self.origins);
+        let sums = origins.entry(site.clone()).or_default();
+        *sums = [sums[0] + requests, sums[1] + bytes];
+    }
+
+    /// Dates what workers have counted, and the requests that came too fast.
+    pub(crate) fn end_second(&self, now: Duration, uncounted: u64) {
+        let origins = Vec::from_iter(lock(&self.origins).drain());
+        let mut pending = lock(&self.pending);
+        for (site, [origin_requests, origin_bytes]) in origins {
+            pending.count(
+                Some(&site),
+                now,
+                Totals { origin_requests, origin_bytes, ..Totals::default() },
+            );
+        }
+        if uncounted > 0 {
+            pending.count(None, now, Totals { uncounted, ..Totals::default() });
+        }
+    }
+
+    /// Writes what was counted, and deletes what is too old at `now`. `retention` has the sites with
+    /// `request_log_seconds`.
+    pub fn flush(&self, now: Duration, retention: &[(DistributionName, u32)]) {
+        self.end_second(now, 0);
+        let now = now.as_secs() as i64;
+        // Deleting comes first, since it may make the room for writing.
+        let old_traffic = lock(&self.traffic).0.maintain(|db| rows::expire(db, now));
+        let old_requests =
+            lock(&self.requests).maintain(|db| request_log::expire(db, now, retention));
+        let result = self.write().and(old_traffic).and(old_requests);
+        let problem = result.err().map(|error| error.to_string());
+        let before = mem::replace(&mut *lock(&self.problem), problem.clone());
+        if let (None, Some(problem)) = (before, problem) {
+            tracing::warn!("the traffic history is incomplete: {problem}");
+        }
+    }
+
+    /// Why it is incomplete, as of the last flush.
+    pub fn problem(&self) -> Option<String> {
+        lock(&self.problem).clone()
+    }
+
+    /// The totals since the start, for metrics.
+    pub fn by_site(&self) -> BTreeMap<String, Totals> {
+        let pending = lock(&self.pending);
+        let mut written = lock(&self.by_site);
+        // A site that has had a series of its own must keep it.
+        add_by_site(&mut written, &pending.minutes, |_| Totals::default());
+        let mut all = written.clone();
+        add_by_site(&mut all, &pending.minutes, |totals| totals);
+        all
+    }
+
+    /// The totals in steps of so many `seconds`.
+    pub fn steps(
+        &self,
+        of: &Selection,
+        seconds: u32,
+    ) -> Result<BySource<BTreeMap<u64, Totals>>, HistoryError> {
+        self.read_traffic(|db| rows::steps(db, of, seconds))
+    }
+
+    /// The values with the most requests, with their requests and bytes.
+    pub fn ranking(
+        &self,
+        of: &Selection,
+        by: Dimension,
+    ) -> Result<BySource<BTreeMap<String, [u64; 2]>>, HistoryError> {
+        self.read_traffic(|db| rows::ranking(db, of, by))
+    }
+
+    /// Searches the request log.
+    pub fn find(&self, query: &FindRequests) -> Result<(Vec<RequestRecord>, u64), HistoryError> {
+        let unrecorded = self.read_traffic(|db| rows::unrecorded(db, &query.selection));
+        let found = lock(&self.requests).transact(|db| request_log::find(db, query))?;
+        Ok((found, unrecorded.unwrap_or_default()))
+    }
+
+    /// The next rows `after` one, of the steps that began `since` then.
+    pub fn export(&self, after: &Row, since: u64) -> Result<Vec<Row>, HistoryError> {
+        self.read_traffic(|db| rows::export(db, after, since as i64))
+    }
+
+    /// Keeps the rows of other nodes.
+    pub fn import(&self, more: &[Row]) -> Result<(), HistoryError> {
+        lock(&self.traffic).0.grow(|db| rows::import(db, more), rows::evict)
+    }
+
+    fn read_traffic<T>(
+        &self,
+        read: impl FnOnce(&rusqlite::Connection) -> rusqlite::Result<T>,
+    ) -> Result<T, HistoryError> {
+        // What is stored can be read from a full disk too, and the next flush reports the error.
+        let _ = self.write();
+        lock(&self.traffic).0.transact(read)
+    }
+
+    /// Totals that cannot be written are tried again; rankings and requests are dropped.
+    fn write(&self) -> Result<(), HistoryError> {
+        let (traffic, unwritten) = &mut *lock(&self.traffic);
+        let mut pending = lock(&self.pending);
+        add_by_site(&mut lock(&self.by_site), &pending.minutes, |totals| totals);
+        let Pending { minutes, days, records, .. } = mem::take(&mut *pending);
+        drop(pending);
+        minutes.into_iter().for_each(|(key, totals)| pending::add_to(unwritten, key, totals));
+        let written = traffic.grow(|db| rows::add(db, unwritten, days), rows::evict);
+        if written.is_ok() {
+            *unwritten = HashMap::new();
+        }
+        written
+            .and(lock(&self.requests).grow(|db| request_log::add(db, &records), request_log::evict))
+    }
+}
+
+fn add_by_site(
+    sums: &mut BTreeMap<String, Totals>,
+    minutes: &pending::Minutes,
+    value: fn(Totals) -> Totals,
+) {
+    for (site, totals) in
+        minutes.iter().filter_map(|((_, site), it)| Some((site.as_ref()?.as_str(), it)))
+    {
+        let has_own = sums.len() < METRIC_SITES_MAX || sums.contains_key(site);
+        sums.entry(if has_own { site } else { "(others)" }.to_owned())
+            .or_default()
+            .add(value(*totals));
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,51 @@
+//! Answers queries about this node's own problems, and sends notifications.
+
+use std::sync::Arc;
+
+use follow::nodes::Handlers;
+use manage::Manager;
+use model::resource::{Document, Kind};
+use tokio::task::spawn_blocking;
+use wire::incidents::{Deliver, GetNodeReport, NodeReport, SyncIncidents};
+use wire::query::QueryError;
+
+use super::Sources;
+use crate::system::host::Machine;
+
+pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
+    handlers.add(node, |node, GetNodeReport| async move {
+        spawn_blocking(move || report(&node)).await.map_err(|_| QueryError::Busy)
+    });
+    handlers.add(node, |node, SyncIncidents(more)| async move {
+        spawn_blocking(move || node.incidents.merge(more)).await.map_err(|_| QueryError::Busy)
+    });
+    handlers.add(node, |node, Deliver(name, message)| async move {
+        let state = Arc::clone(&node.follow.replica.state());
+        let to = state.document(Kind::Notification, &name).and_then(Document::as_notification);
+        let to =
+            to.ok_or_else(|| QueryError::Refused("it does not know the notification yet".into()))?;
+        let result = telemetry::webhook::deliver(
+            &node.origins,
+            to,
+            &message,
+            node.world.name.as_str(),
+            Machine.since_1970(),
+        )
+        .await;
+        Ok(result.inspect_err(
+            |error| tracing::warn!(%name, "a notification was not delivered: {}", error.cause),
+        ))
+    });
+}
+
+fn report(node: &Sources) -> NodeReport {
+    let name = &node.world.name;
+    let mut report = node.manager.get().map(Manager::node_report).unwrap_or_default();
+    if let Some(cause) = node.journal.history.problem() {
+        report.problems.insert(
+            format!("history/{name}"),
+            format!("the traffic history of {name} is incomplete: {cause}"),
+        );
+    }
+    NodeReport { expiries: node.certificate_files.expiries(), ..report }
+}

@@ -1,0 +1,109 @@
+//! Runs the blocking calls of the traffic history, and copies it to another node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use follow::Follow;
+use follow::nodes::Nodes;
+use model::NodeName;
+use telemetry::{History, HistoryError};
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+use wire::history::{DAY, KeepRows, Row};
+use wire::query::QueryError;
+
+use crate::system::host::Machine;
+
+/// A crash loses the traffic of this time.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(15);
+/// A disk that hangs must not take the threads that the disk cache needs.
+const CALLS_MAX: usize = 2;
+const CALL_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(crate) struct HistoryService {
+    history: Arc<History>,
+    follow: Arc<Follow>,
+    nodes: Arc<dyn Nodes>,
+    me: NodeName,
+    calls: Arc<Semaphore>,
+}
+
+impl HistoryService {
+    pub(crate) fn new(
+        history: Arc<History>,
+        follow: Arc<Follow>,
+        nodes: Arc<dyn Nodes>,
+        me: &NodeName,
+    ) -> Arc<Self> {
+        Arc::new(HistoryService {
+            history,
+            follow,
+            nodes,
+            me: me.clone(),
+            calls: Arc::new(Semaphore::new(CALLS_MAX)),
+        })
+    }
+
+    pub(crate) async fn run(self: Arc<Self>) {
+        loop {
+            sleep(FLUSH_INTERVAL).await;
+            self.flush().await;
+        }
+    }
+
+    /// Writes the rest. A drained node may be retiring, and has served since it handed over.
+    pub(crate) async fn stop(&self) {
+        self.flush().await;
+        let is_drained = self.follow.replica.state().draining_since(&self.me).is_some();
+        let since = Machine.since_1970().as_secs().saturating_sub(3 * u64::from(DAY));
+        if is_drained && let Err(error) = self.hand_over(since).await {
+            tracing::info!(%error, "no other node has the last traffic of this one");
+        }
+    }
+
+    /// Copies the steps `since` then to the first node that stays, and returns its name.
+    pub(crate) async fn hand_over(&self, since: u64) -> Result<NodeName, QueryError> {
+        let state = Arc::clone(&self.follow.replica.state());
+        let stays = |(name, is_alive): &(NodeName, bool)| {
+            *is_alive && *name != self.me && state.draining_since(name).is_none()
+        };
+        let (to, _) = self.nodes.members().into_iter().find(stays).ok_or(QueryError::Down)?;
+        let mut after = Row::default();
+        loop {
+            let rows = self.call(move |history| history.export(&after, since)).await?;
+            let Some(last) = rows.last() else { return Ok(to) };
+            after = last.clone();
+            self.nodes.ask(&to, &KeepRows(rows)).await?;
+        }
+    }
+
+    pub(crate) async fn call<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&History) -> Result<T, HistoryError> + Send + 'static,
+    ) -> Result<T, QueryError> {
+        let history = self.history.clone();
+        let call = async {
+            let permit = self.calls.clone().acquire_owned().await;
+            spawn_blocking(move || (work(&history), permit)).await
+        };
+        let Ok(Ok((result, _))) = timeout(CALL_TIMEOUT, call).await else {
+            return Err(QueryError::Busy);
+        };
+        result.map_err(|error| QueryError::Refused(error.to_string()))
+    }
+
+    async fn flush(&self) {
+        let state = Arc::clone(&self.follow.replica.state());
+        let flush = move |history: &History| {
+            let shortened = state
+                .distributions()
+                .filter_map(|site| Some((site.name.clone(), site.request_log_seconds?)));
+            history.flush(Machine.since_1970(), &Vec::from_iter(shortened));
+            Ok(())
+        };
+        if self.call(flush).await.is_err() {
+            tracing::warn!("the traffic history waits for a slow disk");
+        }
+    }
+}
