@@ -13,6 +13,7 @@ mod console;
 mod deploys;
 mod differential;
 mod file_names;
+mod month;
 mod presets;
 mod route;
 mod rules;

@@ -1,0 +1,267 @@
+"""What an operator needs in the first month: see month.rs."""
+
+import base64
+import csv
+import gzip
+import hmac
+import json
+import re
+import sqlite3
+import subprocess
+import sys
+import time
+from contextlib import closing
+from pathlib import Path
+from signal import SIGKILL, SIGTERM
+
+import kit
+import requests
+from console_kit import Browser
+from serve_kit import mesh, server, settle
+
+seen = []
+origin_down = []
+
+
+def respond(request):
+    status = 503 if origin_down else int((re.findall(r"^/(\d{3})/", request.path) or [200])[0])
+    body = b"x" * 100 * len(request.path)
+    seen.append((request.path, request.headers, len(body)))
+    return status, {"Cache-Control": "max-age=600"}, body
+
+
+ORIGIN = server(respond)
+SHOP = f'[[site]]\nname = "shop"\ndomains = ["shop.example"]\norigin = "{ORIGIN}"\n'
+
+
+def history():
+    nodes = first, second, third = mesh(3, ORIGIN)
+    first.apply(SHOP + 'logging.format = "combined"')
+
+    def visit(name):
+        for number in range(90):
+            status = [200, 200, 404, 200, 301][number % 5]
+            nodes[number % 3].get(f"/{status}/{name}-{number % 7}", Host="shop.example")
+
+    def report(*more):
+        return first.json("top", "--site=shop", "--last=30d", *more)
+
+    def stored(node):
+        # A query through the node would write what it has counted.
+        with closing(sqlite3.connect(node.data / "history/traffic.sqlite")) as db:
+            return "killed-last" in str(
+                db.execute("SELECT value FROM traffic WHERE kind = 1").fetchall()
+            )
+
+    visit("stopped")
+    second.stop(SIGTERM)
+    assert report()["silent"] == [second.name]
+    second.start()
+    settle(nodes)
+    visit("killed")
+    third.get("/killed-last")
+    kit.until("the node writes by itself", lambda: stored(third))
+    third.stop(SIGKILL)
+    third.start()
+    settle(nodes)
+    first.run("retire", third.name)
+    assert report()["total"]["requests"] == 180
+    visit("retired")
+    third.stop(SIGTERM)
+    first.run("delete", "node", third.name, "--force")
+    kit.until("all are counted", lambda: report()["total"]["requests"] == 270)
+    found = report("--by=agent")
+    assert not found["silent"]
+    assert [(it["name"], it["requests"]) for it in found["ranking"]["values"]] == [
+        ("python-requests", 270)
+    ]
+    first.stop(SIGTERM)
+    second.stop(SIGTERM)
+
+    logs = [
+        gzip.decompress(it.read_bytes()) if it.suffix == ".gz" else it.read_bytes()
+        for it in Path().glob("node-*/logs/shop*")
+    ]
+    Path("all.log").write_bytes(b"".join(logs))
+    subprocess.run(["goaccess", "all.log", "--log-format=COMBINED", "-o", "all.json"], check=True)
+    counted = json.loads(Path("all.json").read_text())
+    total = found["total"]
+    assert [total["requests"], total["bytes"]] == [
+        counted["general"][key] for key in ["valid_requests", "bandwidth"]
+    ]
+    assert total["statuses"] == {
+        it["data"][:3]: it["hits"]["count"] for it in counted["status_codes"]["data"]
+    }
+    fetched = [size for path, _, size in seen if re.match(r"/\d{3}/", path)]
+    assert [total["origin_requests"], total["origin_bytes"]] == [len(fetched), sum(fetched)]
+
+
+def search():
+    first, second = mesh(2, ORIGIN)
+    rule = '[[site.rules]]\nwhen.path = "/%s"\nblock = true\n'
+    first.apply(SHOP + 'logging.format = "json"\n' + rule % "admin")
+    secrets = {"Cookie": "a=SECRET", "Referer": "https://news.example/SECRET", "User-Agent": "=1+1"}
+    blocked = second.get("/admin?key=SECRET", Host="shop.example", **secrets)
+    refused = blocked.headers["Shoal-Request-Id"]
+    assert refused in blocked.text
+    for number, node in enumerate([first, second] * 4):
+        failed = node.get(f"/500/{number}", **{"Shoal-Request-Id": "forged"})
+        assert seen[-1][1].get_all("Shoal-Request-Id") == [failed.headers["Shoal-Request-Id"]]
+        for other in range(4):
+            node.get(f"/fine/{number}/{other}")
+
+    def find(*filters, **options):
+        return [
+            json.loads(line)
+            for line in first.run("tail", "--json", *filters, **options).splitlines()
+        ]
+
+    kit.until(
+        "the access log has the id",
+        lambda: any(refused in it.read_text() for it in second.data.glob("logs/*.log")),
+    )
+    second.stop(SIGTERM)
+    second.start()
+    settle([first, second])
+    first.apply(SHOP + rule % "new" + rule % "admin")
+    [record] = find("--id", refused)
+    assert record["rules"] == ["block if path /admin"]
+    assert find("--last=2d", "--site=shop", "--status=403", "--rule=rule-2") == [record]
+    assert not find("--last=2d", "--rule=rule-1")
+    assert len(find("--last=1h", "--address=127.0.0.1")) == 9
+    assert all(b"SECRET" not in it.read_bytes() for it in Path().glob("node-*/history/*"))
+
+    made = first.run("token", "create", "ci", "--can=read,write", "--site=shop", "--expires=5d")
+    token = re.search(r"shoal_\S+", made)[0]
+    assert "token ci" not in first.run("top")
+    assert find("--last=1h", token=token) == [record]
+    sites = first.json("top", "--by=site", token=token)["ranking"]["values"]
+    assert [it["name"] for it in sites] == ["shop"]
+    first.apply(
+        '[[notification]]\nname = "a"\nurl = "http://127.0.0.1:1/"', token=token, succeeds=False
+    )
+    make = "req -x509 -newkey rsa:2048 -nodes -days 9 -subj /CN=a -keyout k.pem -out c.pem -addext"
+    subprocess.run(
+        [
+            "openssl",
+            *make.split(),
+            "subjectAltName=DNS:shop.example",
+            "-addext",
+            "basicConstraints=CA:FALSE",
+        ],
+        check=True,
+    )
+    first.run("import", "certificate", "old", "--chain=c.pem", "--key=k.pem")
+    assert {"expiry/token/ci", "expiry/certificate/old"} <= {
+        it["id"] for it in second.json("top")["troubles"]
+    }
+    metrics = requests.get(f"http://{first.admin}/metrics").text
+    assert 'shoal_expiry_timestamp_seconds{kind="certificate",name="old"}' in metrics
+    assert 'shoal_site_responses_total{distribution="site",class="5xx"} 4' in metrics
+
+    console(first, refused)
+    first.apply(SHOP + "request_log_seconds = 0")
+    kit.until("the site's records are deleted", lambda: not find("--id", refused))
+
+
+def console(node, request_id):
+    browser = Browser(*sys.argv[3:])
+    browser.driver.execute_cdp_cmd(
+        "Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(Path.cwd())}
+    )
+    browser.open(node.admin)
+    browser.go("/?range=43200&top=agent", "=1+1", "Estimates", "certificate old expires")
+
+    def export(button, name):
+        browser.press(button)
+        kit.until(name, Path(name).exists)
+        return list(csv.DictReader(Path(name).read_text("utf-8-sig").splitlines()))
+
+    assert "'=1+1" in [row["agent"] for row in export("Export ranking", "mesh-agent.csv")]
+    assert sum(int(row["5xx"]) for row in export("Export traffic", "mesh-traffic.csv")) == 8
+    browser.type("Notification name", "ops")
+    browser.type("Webhook URL", f"http://{ORIGIN}/hook")
+    browser.press("Add and test")
+    browser.sees("has delivered a test to ops")
+    assert "/hook" in [path for path, *_ in seen]
+    browser.check("month")
+    browser.go(f"/tail?id={request_id}", "block if path /admin")
+    browser.check("request-log")
+    browser.driver.quit()
+
+
+def notifications():
+    messages = []
+    heartbeats = []
+    failures = []
+
+    def receive(request):
+        if request.path == "/alive":
+            heartbeats.append(request.command)
+        elif failures:
+            return failures.pop(), {}, b""
+        else:
+            signed = "{webhook-id}.{webhook-timestamp}.".format_map(request.headers).encode()
+            signature = base64.b64encode(hmac.digest(b"key", signed + request.body, "sha256"))
+            assert request.headers["webhook-signature"] == f"v1,{signature.decode()}"
+            sent = json.loads(request.body)
+            messages.append(
+                " ".join([sent["type"], *(it["id"] for it in sent["data"]["problems"])])
+            )
+        return 204, {}, b""
+
+    def expect(message, meanwhile=lambda: None):
+        # A busy machine may add a problem of its own.
+        def news():
+            return [
+                it for it in (re.sub(r" (cpu|slow\S*)/\S+", "", it) for it in messages) if " " in it
+            ]
+
+        deadline = time.monotonic() + 150
+        while not news() and time.monotonic() < deadline:
+            meanwhile()
+            time.sleep(0.3)
+        assert news() == [message]
+        messages.clear()
+
+    nodes = first, second, third = mesh(3, ORIGIN)
+    receiver = server(receive)
+    Path("ops.url").write_text(f"http://{receiver}/SECRET?a=1\r\n")
+    file = f'{SHOP}[[notification]]\nname = "ops"\nurl_file = "ops.url"\nsecret = "whsec_a2V5"\n'
+    file += f'heartbeat_url = "http://{receiver}/alive"'
+    shown = [
+        first.apply(file),
+        first.apply(file),
+        second.run("get", "notifications"),
+        second.run("audit"),
+    ]
+    assert "SECRET" not in "".join(shown)
+    assert first.json("get", "notifications")["resources"][0]["version"] == 1
+    third.run("test", "notification", "ops")
+    assert messages == ["test"]
+
+    def visit():
+        second.get(f"/{time.time()}", Host="shop.example")
+
+    failures.append(500)
+    origin_down.append(True)
+    expect("problem.began origin/shop/origin", visit)
+    origin_down.clear()
+    expect("problem.ended origin/shop/origin", visit)
+
+    [leader] = [node for node in nodes if node.name == second.json("status")["leader"]]
+    leader.stop(SIGKILL)
+    expect(f"problem.began down/{leader.name}")
+    leader.start()
+    expect(f"problem.ended down/{leader.name}")
+
+    first.stop(SIGKILL)
+    second.stop(SIGKILL)
+    expect("problem.began quorum")
+    first.start()
+    second.start()
+    expect("problem.ended quorum")
+    assert len(heartbeats) > 3
+
+
+{"history": history, "search": search, "notifications": notifications}[sys.argv[1]]()
