@@ -185,3 +185,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 21h
         exp_samples: [{labels: '{alertname="ShoalHitRatioFalls"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'shoal_expiry_timestamp_seconds{kind="token", name="ci"}', values: 86400x5}
+      - {series: 'shoal_expiry_timestamp_seconds{kind="token", name="new"}', values: 8640000x5}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ShoalExpiry
+        exp_alerts:
+          - exp_labels: {severity: warn, kind: token, name: ci}
+            exp_annotations:
+              summary: the token ci expires within two weeks
+              description: shoal top says when, and what to do.

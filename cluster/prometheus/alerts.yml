@@ -131,6 +131,12 @@ groups:
         annotations:
           summary: "{{ $value }} hosts have no certificate, or will soon have none"
           description: "Their viewers cannot use HTTPS then. shoal get certificates says why."
+      - alert: ShoalExpiry
+        expr: min by (kind, name) (shoal_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels: {severity: warn}
+        annotations:
+          summary: "the {{ $labels.kind }} {{ $labels.name }} expires within two weeks"
+          description: "shoal top says when, and what to do."
       - alert: ShoalLogBehind
         expr: shoal_log_head_index - shoal_log_applied_index > 100
         for: 2m
