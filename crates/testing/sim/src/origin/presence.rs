@@ -18,7 +18,7 @@ impl Presence {
 
     /// The same response, until whose last byte the request is in progress.
     pub(super) fn during(self, answer: OriginAnswer) -> OriginAnswer {
-        OriginAnswer { body: answer.body.holding(self, |_| {}), ..answer }
+        OriginAnswer { body: answer.body.holding(self, |_, _| {}), ..answer }
     }
 }
 
