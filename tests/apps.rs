@@ -13,7 +13,7 @@ mod console;
 mod deploys;
 mod differential;
 mod file_names;
-mod month;
+mod serve_nodes;
 mod presets;
 mod route;
 mod rules;

@@ -30,6 +30,7 @@ fn the_readme_works_from_top_to_bottom() {
         let mut here = machine("here")?;
         let pebble = Pebble::start(Open::Https, &Arc::new(Mutex::new(vec![here.https]))).await?;
         here.order_from(&pebble);
+        std::fs::create_dir_all(&here.data)?;
         let root = pebble.path("root.pem").display().to_string();
         let curl = format!("curl --connect-to :443:{} --cacert '{root}' ", here.https);
         let mut reader = Reader { here, there: machine("there")?, token: None };
@@ -96,7 +97,8 @@ impl Reader {
 }
 
 async fn serve(machine: &mut ServeProcess, line: &str) -> Result<()> {
-    let ports = if machine.data.exists() { String::new() } else { machine.ports() };
+    let ports =
+        if machine.data.join("shoal-data").exists() { String::new() } else { machine.ports() };
     std::fs::create_dir_all(&machine.data)?;
     let log = machine.start_as(machine.shell(&format!("{line} {ports}"))?).await?;
     ensure!(!log.contains("error: "), "{log}");

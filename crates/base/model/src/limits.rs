@@ -98,7 +98,7 @@ pub const DISTRIBUTIONS_MAX: usize = 10_000;
 /// Named policies of each kind in a mesh.
 pub const POLICIES_MAX: usize = 1_000;
 /// Alternate domain names of one distribution (CloudFront's quota).
-pub const ALIASES_MAX: usize = 100;
+pub const ALIASES_MAX: usize = 1_000;
 /// Cache behaviors of one distribution beside the default one (CloudFront's quota).
 pub const BEHAVIORS_MAX: usize = 75;
 /// Characters of a path pattern, as in CloudFront.

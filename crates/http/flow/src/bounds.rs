@@ -109,7 +109,7 @@ fn meant(ip: IpAddr) -> IpAddr {
 }
 
 /// Whether everybody could reach `ip` (the IANA registries of special-purpose addresses).
-fn is_public(ip: IpAddr) -> bool {
+pub fn is_public(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => {
             let [a, b, c, _] = ip.octets();

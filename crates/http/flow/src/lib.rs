@@ -30,6 +30,7 @@ pub mod origin_budget;
 
 pub use addresses::Addresses;
 pub use backoff::backoff;
+pub use bounds::is_public;
 pub use bounds::{Bounds, Forbidden};
 pub use breaker::{Admission, Breaker, Change, Light, Pass};
 pub use budget::Budget;

@@ -253,6 +253,9 @@ impl Listener {
 
 fn bound_socket(address: SocketAddr) -> io::Result<std::net::TcpListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
+    if address.is_ipv6() {
+        socket.set_only_v6(false)?;
+    }
     // So that a restart need not wait until the connections of the last run have left TIME_WAIT.
     socket.set_reuse_address(true)?;
     socket.bind(&address.into())?;

@@ -47,6 +47,10 @@ impl Destination {
         model::origin::tunnel_name(&self.name).is_some()
     }
 
+    pub(crate) fn has_address(&self) -> bool {
+        !self.is_tunnel() && model::origin::local_name(&self.name).is_none()
+    }
+
     pub(crate) fn port(origin: &Origin, tls: bool) -> u16 {
         if tls { origin.https_port } else { origin.http_port }
     }

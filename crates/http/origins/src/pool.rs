@@ -84,7 +84,7 @@ impl Pool {
         let reserved = if origin.websockets_max().is_none() { slots / RESERVED_SHARE } else { 0 };
         let to = Destination::of(origin, tls, purpose);
         Lane {
-            address: match to.is_tunnel() {
+            address: match to.is_tunnel() || origin.local().is_some() {
                 true => to.name.clone(),
                 false => format!("{}:{}", to.name, to.port),
             },

@@ -77,7 +77,7 @@ impl Tls {
         };
         let authorities = authority(&own)?.into_iter().chain(system).collect();
         let algorithms = provider().signature_verification_algorithms;
-        let name = server_name(if to.is_tunnel() { "localhost" } else { &to.name })?;
+        let name = server_name(if to.has_address() { &to.name } else { "localhost" })?;
         let trust = Trust { name, authorities, known: own, algorithms };
         let config = Arc::new(self.config(trust, has_http2));
         let mut kept = lock(&self.settings);

@@ -51,7 +51,7 @@ impl Hop<'_> {
         }
         let sent = self.origin.host_for(self.requested);
         let own_port = if self.tls { self.origin.https_port } else { self.origin.http_port };
-        let is_own_name = match self.origin.tunnel() {
+        let is_own_name = match self.origin.tunnel().or(self.origin.local()) {
             Some(_) => matches!(named.host.as_str(), "localhost" | "127.0.0.1"),
             None => named.host.as_str().eq_ignore_ascii_case(&self.origin.domain_name),
         };

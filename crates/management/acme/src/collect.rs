@@ -28,6 +28,9 @@ pub(crate) async fn collect(
     if !certificate.covers(host) {
         return Err(OrderError::Spoilt("the certificate is for another name".into()));
     }
+    if crate::replacement::loses_trust(client, host, &certificate) {
+        return Err(OrderError::Untrusted);
+    }
     let name: Result<CertificateName, _> = host.as_str().parse();
     let name = SecretName::of_certificate(&name.map_err(|_| OrderError::Ended)?);
     let key = client.safe.seal(&name, &key).map_err(OrderError::Vault)?;

@@ -48,6 +48,11 @@ pub(crate) enum OrderError {
     /// The log did not take a command.
     #[error(transparent)]
     Log(#[from] SubmitError),
+    /// Its certificate would replace one that browsers trust.
+    #[error(
+        "the new CA is not publicly trusted, so the present certificate stays: `shoal renew certificate` replaces it anyway"
+    )]
+    Untrusted,
     /// The order took too long.
     #[error("the order timed out at the CA after {} min", ORDER_TIME.as_secs() / 60)]
     Slow,
@@ -74,16 +79,17 @@ impl OrderError {
     pub(crate) fn verdict(&self) -> (Kind, Option<Duration>) {
         match self {
             OrderError::Busy(busy) => (Kind::Unready, busy.retry_after),
-            OrderError::Refused(_) | OrderError::Ended => (Kind::Refused, None),
+            OrderError::Refused(_) | OrderError::Ended | OrderError::Untrusted => {
+                (Kind::Refused, None)
+            }
             OrderError::Unproven(..) => (Kind::Unproven, None),
-            OrderError::Spoilt(_) => (Kind::Lost, None),
+            OrderError::Spoilt(_) | OrderError::Slow => (Kind::Lost, None),
             OrderError::NoProof
             | OrderError::Hook(_)
             | OrderError::Behind(_)
             | OrderError::NoLeader
             | OrderError::Vault(_)
             | OrderError::Log(_)
-            | OrderError::Slow
             | OrderError::Unreachable(_) => (Kind::Unready, None),
         }
     }

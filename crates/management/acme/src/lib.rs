@@ -16,12 +16,14 @@ mod account;
 mod place;
 mod prove;
 mod hook;
+pub mod replacement;
 mod collect;
 pub mod renewal;
 pub mod revocation;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use control::State;
 use control::acme::{Change, Failure, Kind};
@@ -40,6 +42,9 @@ pub use prove::is_reserved;
 use account::Session;
 use error::OrderError;
 use problem::is_of;
+
+const GRACE: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What the client needs of its node, beside the log.
 pub trait Safe: Send + Sync {
@@ -108,8 +113,19 @@ impl Client {
             Stage::Register => account::register(self, state).await,
             Stage::Place => place::place(self, state, order).await,
             Stage::Complete(placed) => {
-                let proven = prove::prove(self, state, order, placed).await?;
-                collect::collect(self, order, proven).await
+                let complete = async {
+                    let proven = prove::prove(self, state, order, placed).await?;
+                    collect::collect(self, order, proven).await
+                };
+                // An order that only had to wait for the CA gets a moment to finish.
+                let is_given_up = async {
+                    replacement::renewed_after(self, &order.host, placed.at).await;
+                    tokio::time::sleep(GRACE).await;
+                };
+                tokio::select! {
+                    completed = complete => completed,
+                    () = is_given_up => place::place(self, state, order).await,
+                }
             }
         }
     }
@@ -141,6 +157,21 @@ impl AcmeClient for Client {
 
     fn changes_dns(&self) -> bool {
         self.dns_hook.is_some()
+    }
+
+    fn reaches_authority(&self) -> BoxFuture<'_, bool> {
+        let url = self
+            .follow
+            .replica
+            .state()
+            .acme()
+            .authority()
+            .and_then(|it| model::Url::parse(&it.directory).ok());
+        let address =
+            url.map(|url| format!("{}:{}", url.authority.host, url.authority.port.unwrap_or(443)));
+        timeout(CONNECT_TIMEOUT, http_client::connect(address.unwrap_or_default()))
+            .map(|it| matches!(it, Ok(Ok(_))))
+            .boxed()
     }
 
     fn pursue(&self, host: Host, claim: LogPosition) -> BoxFuture<'_, ()> {

@@ -26,7 +26,8 @@ impl Token {
     pub fn read(file: &Path) -> Result<Token, AdminError> {
         let unreadable = |source| AdminError::TokenFile { file: file.to_owned(), source };
         let (mode, text) = load(file).map_err(unreadable)?;
-        if mode & OTHERS != 0 {
+        // Docker Compose cannot give a secret to the container's user alone.
+        if mode & OTHERS != 0 && !file.starts_with("/run/secrets") {
             return Err(AdminError::TokenMode { file: file.to_owned(), mode });
         }
         let shape = || AdminError::TokenText { file: file.to_owned() };

@@ -33,6 +33,14 @@ pub fn certificate_expiries(pem: &str) -> BTreeMap<String, u64> {
     latest(Pem::iter_from_buffer(pem.as_bytes()).map_while(Result::ok).filter_map(expiry).collect())
 }
 
+/// The organization and name of the CA that has signed `der`.
+pub fn issuer_of(der: &[u8]) -> Option<String> {
+    let (_, certificate) = x509_parser::parse_x509_certificate(der).ok()?;
+    let names =
+        certificate.issuer().iter_organization().chain(certificate.issuer().iter_common_name());
+    Some(Vec::from_iter(names.filter_map(|name| name.as_str().ok())).join(" "))
+}
+
 fn latest(mut all: Vec<(String, u64)>) -> BTreeMap<String, u64> {
     all.sort_by(|one, other| other.cmp(one));
     all.dedup_by(|one, other| one.0 == other.0);

@@ -16,6 +16,7 @@ mod site;
 mod site_rules;
 mod rewrites;
 mod placeholders;
+mod texts;
 mod pages;
 mod crls;
 #[cfg(test)]
@@ -29,7 +30,8 @@ use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
 use model::{CacheBehavior, Definitions, Distribution};
 
-pub use crls::{certificate_expiries, crl_expiries, expired_crls};
+pub use crls::{certificate_expiries, crl_expiries, expired_crls, issuer_of};
+pub use texts::invisible_character;
 
 /// A setting that does not do what it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,6 +147,7 @@ fn rules(site: &Distribution, warnings: &mut Warnings) {
     site_rules::check(site, warnings);
     rewrites::check(site, warnings);
     placeholders::check(site, warnings);
+    texts::check(site, warnings);
     pages::check(site, warnings);
     for (at, behavior) in site.behaviors() {
         behavior::check(&at, site, behavior, warnings);

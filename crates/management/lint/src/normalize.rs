@@ -80,7 +80,7 @@ fn aliases(aliases: &mut Vec<Host>, stored: &mut Warnings) {
 /// Moves a port to its own key, and writes an international name as DNS has it.
 fn domain_name(origin: &mut Origin) -> Result<(), String> {
     let given = origin.domain_name.clone();
-    if origin.tunnel().is_some() {
+    if !origin.has_address() {
         return Ok(());
     } else if given.contains('/') {
         return Err(format!(

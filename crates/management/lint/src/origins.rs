@@ -12,6 +12,15 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         protocol(&at, origin, warnings);
         timeouts(&at, origin, warnings);
         headers(&at, origin, warnings);
+        let name = &site.name;
+        if origin.domain_name == "unix" {
+            warnings.add(at, format!("is the host `unix`: for a socket, write local://{name}, and name it in the node's [local_origins]"));
+        } else if origin.local().is_some_and(|owner| owner != name.as_str()) {
+            warnings.add(
+                at,
+                format!("cannot be reached: this site's folder or socket is local://{name}"),
+            );
+        }
     }
 }
 

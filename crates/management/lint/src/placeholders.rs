@@ -6,7 +6,7 @@ use model::rule::{Target, Variable};
 use crate::Warnings;
 
 /// The names that nginx, Caddy and Apache have for each variable.
-const NAMES: [(Variable, &[&str]); 5] = [
+pub(crate) const NAMES: [(Variable, &[&str]); 5] = [
     (Variable::Address, &["address", "remote_addr", "remote_host", "client_ip", "remote_ip"]),
     (Variable::Host, &["host", "http_host", "server_name", "hostport"]),
     (Variable::Scheme, &["scheme", "request_scheme"]),

@@ -34,6 +34,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             warnings.add(format!("rules[{at}].jwt"), message);
         }
         check_hosts(site, at, warnings);
+        check_user_agents(rule, at, warnings);
         check_target(rule, at, warnings);
         let mut later = site.rules[at + 1..].iter();
         let exempts = later.any(|it| it.block || it.challenge || it.rate_limit.is_some());
@@ -84,6 +85,20 @@ fn check_hosts(site: &Distribution, at: usize, warnings: &mut Warnings) {
             "\"{host}\" never matches, since the site does not serve it: add it to domains"
         );
         warnings.add(format!("rules[{at}].when.host"), message);
+    }
+}
+
+/// One with a version is probably meant as the whole header.
+fn check_user_agents(rule: &Rule, at: usize, warnings: &mut Warnings) {
+    let headers = rule.when.and_negated().flat_map(|when| &when.header);
+    let mut patterns =
+        headers.filter(|(name, _)| name.as_str() == "user-agent").flat_map(|(_, it)| &it.0);
+    if let Some(name) =
+        patterns.find(|it| it.contains(char::is_alphabetic) && !it.contains(['*', '/']))
+    {
+        let message =
+            format!("matches only a User-Agent that is exactly {name:?}: write \"*{name}*\"");
+        warnings.add(format!("rules[{at}].when.header"), message);
     }
 }
 

@@ -1,6 +1,5 @@
 //! Makes join tokens for new nodes.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use control::{Command, CommandId, Digest, Invitation, Invited, Refusal};
@@ -114,10 +113,8 @@ fn flags(NodeSetup { http, https, disk_bytes }: NodeSetup) -> String {
     let mut flags = String::new();
     for (flag, address) in [("--http", http), ("--https", https)] {
         let Some(address) = address else { continue };
-        match address.ip().to_canonical() {
-            ip if ip.is_loopback() => {}
-            IpAddr::V4(_) => flags += &format!(" {flag} {}", address.port()),
-            IpAddr::V6(_) => flags += &format!(" {flag} '[::]:{}'", address.port()),
+        if !address.ip().to_canonical().is_loopback() {
+            flags += &format!(" {flag} {}", address.port());
         }
     }
     if disk_bytes > 0 {
@@ -147,7 +144,7 @@ mod tests {
         for (http, https, disk_bytes, expect) in [
             ("127.0.0.1:8080", "[::1]:8443", 0, ""),
             ("0.0.0.0:80", "192.0.2.1:443", 10 * size::GIB, " --http 80 --https 443 --disk-gib 10"),
-            ("[::]:8080", "", 102 * size::MIB, " --http '[::]:8080' --disk-gib 0.1"),
+            ("[::]:8080", "", 102 * size::MIB, " --http 8080 --disk-gib 0.1"),
         ] {
             let setup =
                 NodeSetup { http: http.parse().ok(), https: https.parse().ok(), disk_bytes };

@@ -41,8 +41,8 @@ impl Schema {
         });
     }
 
-    /// Gives durations, sizes and addresses the form of their key. The table borrows its new values
-    /// from `literals`.
+    /// Gives fixed words, durations, sizes and addresses the form of their key. The table borrows its
+    /// new values from `literals`.
     pub fn convert_units<'i>(
         &self,
         root: &mut DeTable<'i>,
@@ -50,7 +50,8 @@ impl Schema {
     ) -> Result<(), Unusable> {
         let mut first_error = None;
         self.visit_table(&self.0, &mut String::new(), root, &mut |node, path, value| {
-            let converted = convert(node, path, value.get_ref()).transpose();
+            let word = self.word(node, value.get_ref()).map(Ok);
+            let converted = word.or_else(|| convert(node, path, value.get_ref())).transpose();
             literals.push(converted.unwrap_or_else(|invalid| {
                 first_error
                     .get_or_insert(Unusable { key: path.to_owned(), problem: invalid.to_string() });
@@ -67,6 +68,16 @@ impl Schema {
             }
         });
         first_error.map_or(Ok(()), Err)
+    }
+
+    /// The TOML of the word that `value` is in another case.
+    fn word(&self, node: &Value, value: &DeValue<'_>) -> Option<String> {
+        let given = value.as_str()?;
+        let mut words =
+            self.tables(node).into_iter().filter_map(|it| it["enum"].as_array()).flatten();
+        let word =
+            words.find(|word| word.as_str().is_some_and(|it| it.eq_ignore_ascii_case(given)))?;
+        (word != given).then(|| word.to_string())
     }
 
     fn visit_table<'i>(
@@ -165,7 +176,7 @@ fn convert(node: &Value, path: &str, value: &DeValue<'_>) -> Option<Result<Strin
         ("string", "listen") if path == "admin.listen" => {
             return Some(listen::parse_admin(given).map(quoted));
         }
-        ("string", "listen") => return Some(listen::parse(given).map(quoted)),
+        ("string", "listen") => return Some(listen::parse_public(given).map(quoted)),
         ("string", "per" | "origin") if value.is_integer() => {
             return Some(Ok(format!("\"{given}\"")));
         }

@@ -161,6 +161,12 @@ fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
         Some("the key health_check.timeout_seconds")
     } else if site.request_log_seconds.is_some() {
         Some("the key request_log_seconds")
+    } else if site.servers().any(|origin| origin.local().is_some()) {
+        Some("a folder or socket as an origin")
+    } else if site.aliases.len() > 100 {
+        Some("more than 100 domains")
+    } else if site.rules.iter().any(|rule| rule.mode == model::rule::Mode::Off) {
+        Some("mode = \"off\"")
     } else if !site.pages.is_empty() {
         Some("the key pages")
     } else {

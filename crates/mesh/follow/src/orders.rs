@@ -34,6 +34,10 @@ pub trait AcmeClient: Send + Sync {
     fn date(&self) -> u64;
     /// Whether it can change the DNS.
     fn changes_dns(&self) -> bool;
+    /// Whether it can connect to the CA.
+    fn reaches_authority(&self) -> BoxFuture<'_, bool> {
+        async { true }.boxed()
+    }
     /// Works on the order for `host` until it is over or has to wait. The edge's claim began at
     /// `claim`. When it expires, the future is not polled again.
     fn pursue(&self, host: Host, claim: LogPosition) -> BoxFuture<'_, ()>;
@@ -57,10 +61,23 @@ pub async fn order_certificates(node: &Follow, client: &dyn AcmeClient) {
             let has_time = running.len() < ORDERS_AT_ONCE;
             has_time.then(|| next::take(&state, &watch, now, edge)).flatten()
         };
-        if let Some(take) = take {
+        if let Some(take) = take
+            && run_while(is_needed(node, client).boxed(), &mut running).await
+        {
             running.push(work(node, client, take, &me).boxed());
         }
     }
+}
+
+/// An edge that cannot connect leaves the orders to others. If none of them places or completes one,
+/// it tries, so that operators get the error.
+async fn is_needed(node: &Follow, client: &dyn AcmeClient) -> bool {
+    let before = node.replica.state().vault().version();
+    if client.reaches_authority().await {
+        return true;
+    }
+    node.host.sleep(PATIENCE).await;
+    node.replica.state().vault().version() == before
 }
 
 async fn work(node: &Follow, client: &dyn AcmeClient, take: Take, me: &Claimant) {

@@ -1,6 +1,8 @@
 //! jemalloc with its settings. They are a symbol of the program, so that every way to build it gets
 //! them: `cargo install --git` reads no `.cargo/config.toml`.
 
+mod glibc;
+
 pub use tikv_jemallocator::Jemalloc;
 
 /// No page is added to each block of a body. A thread keeps what it has freed for some hundred

@@ -96,6 +96,11 @@ pub fn main(long_version: &'static str) -> ExitCode {
         Ok(arguments) => arguments,
         Err(ended) => return ended,
     };
+    for (at, argument) in std::env::args_os().enumerate() {
+        if let Some(problem) = lint::invisible_character(&argument.to_string_lossy()) {
+            output::note(format!("warning: argument {at} {problem}"));
+        }
+    }
     model::test_switches::init(|name| std::env::var(name).ok());
     // In huge pages, a small node takes nearly twice the memory, and is no faster. Old kernels
     // cannot do without them.

@@ -6,6 +6,7 @@ mod admin;
 mod cache;
 mod file;
 mod flags;
+mod local_origins;
 mod memory_limit;
 mod origins;
 mod purges;
@@ -15,6 +16,7 @@ mod source;
 mod tcp;
 mod tracing;
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -26,9 +28,11 @@ use model::limits::{
     CAPACITY_MAX, LEASE, LEASE_MAX, LEASE_MIN, RECHECK, RECHECK_MAX, VIEWER_FETCHES_MAX,
     VIEWER_STREAMS_OPEN_MAX,
 };
+use model::listen::ANY;
 use model::{NodeName, Prefix, Region, Tiers};
 use wire::protocol::Protocols;
 
+use crate::data::families;
 use crate::system::advertise::Advertise;
 use crate::system::logging::Log;
 pub use admin::AdminSettings;
@@ -102,6 +106,8 @@ pub struct Config {
     pub(crate) streams_per_viewer_max: usize,
     /// How it reaches origins.
     pub(crate) origins: OriginSettings,
+    /// Folders and Unix sockets, by the name of their site.
+    pub local_origins: BTreeMap<String, folder::LocalOrigin>,
     /// The congestion control of its connections to viewers and origins.
     pub(crate) tcp_congestion: http_core::TcpCongestion,
     /// How operators reach it.
@@ -159,13 +165,14 @@ impl Config {
                 bail!("seed {seed:?}: expected HOST:PORT");
             }
         }
-        let listen = flags.listen.or(file.mesh.listen).unwrap_or(([0, 0, 0, 0], 7400).into());
+        let public = |address| families::resolve(address, &data_dir);
+        let dns = file.dns.map(DnsTable::settings).transpose()?;
         let lease = flags.lease.or(file.mesh.lease_seconds);
         let times = times(lease, flags.recheck.or(file.mesh.recheck_seconds))?;
         let history = file.logs.history(&data_dir)?;
         let access_logs = file.logs.directory(&data_dir)?;
         let cache = file.cache.settings(flags.memory_mib, flags.disk_gib, &data_dir)?;
-        Ok(Config {
+        let config = Config {
             times,
             purge_quota: purges::quota(file.mesh.purge_records)?,
             protocols: protocols(flags.protocol.or(file.mesh.protocol))?,
@@ -174,14 +181,13 @@ impl Config {
             region: flags.region.or(file.region),
             tiers: flags.tiers.or(file.tiers),
             seeds,
-            data_dir,
             bootstrap: flags.bootstrap || file.bootstrap.unwrap_or(false),
             join_secret_file: flags.join_secret_file.or(file.join_secret_file),
             capacity,
-            listen,
+            listen: public(flags.listen.or(file.mesh.listen).unwrap_or((ANY, 7400).into())),
             advertise: flags.advertise.or(file.mesh.advertise),
-            http: flags.http.or(file.http.listen).unwrap_or(([0, 0, 0, 0], 8080).into()),
-            https: flags.https.or(file.https.listen),
+            http: public(flags.http.or(file.http.listen).unwrap_or((ANY, 8080).into())),
+            https: flags.https.or(file.https.listen).map(public),
             https_public_port: file.https.public_port,
             dns_hook: file.https.dns_hook,
             certificates: certificates(file.https.certificate),
@@ -208,10 +214,14 @@ impl Config {
             history,
             tracing: file.tracing.settings()?,
             routing: file.routing.settings(file.http.advertise)?,
-            dns: file.dns.map(DnsTable::settings).transpose()?,
+            dns: dns.map(|it| DnsSettings { listen: public(it.listen), ..it }),
             announced: file.anycast.addresses()?,
             source: Source::default(),
-        })
+            local_origins: BTreeMap::new(),
+            data_dir,
+        };
+        let given = file.local_origins.into_iter().chain(flags.local_origin).collect();
+        Ok(Config { local_origins: local_origins::read(given, &config, flags.config)?, ..config })
     }
 }
 

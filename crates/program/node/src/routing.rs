@@ -4,6 +4,7 @@
 
 pub(crate) mod measurements;
 pub(crate) mod watch;
+pub(crate) mod addresses;
 pub(crate) mod guide;
 pub(crate) mod names;
 pub(crate) mod learn;

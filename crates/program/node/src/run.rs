@@ -104,7 +104,7 @@ async fn start(
     let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
     services.manager.get_or_init(|| manager.clone());
     tasks.spawn(offload::run(manager.notify()).map(Ok));
-    let protection = protection(&config, &foundation)?;
+    let protection = protection(&config, &foundation, &services)?;
     let operators =
         tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned().boxed()));
     let (visit, settings) = (Arc::new(services.edge.clone()), services.viewer_settings.subscribe());
@@ -165,11 +165,17 @@ fn stay_in_mesh(
 }
 
 /// How operators' connections are protected.
-fn protection(config: &Config, foundation: &Foundation) -> anyhow::Result<admin::Protection> {
+fn protection(
+    config: &Config,
+    foundation: &Foundation,
+    services: &Services,
+) -> anyhow::Result<admin::Protection> {
     let papers = foundation.papers.clone();
     let given = config.admin.certificate.clone().map(WatchedCertificate::read).transpose();
     let given = given.context("[admin] certificate")?;
-    let tls = gateway::accept_operators(given, move || papers.credentials().to_show());
+    let tls = gateway::accept_operators(given, services.certificates.get().cloned(), move || {
+        papers.credentials().to_show()
+    });
     Ok(admin::Protection { tls, is_optional: config.admin.allows_http })
 }
 

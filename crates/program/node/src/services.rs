@@ -157,7 +157,7 @@ impl Services {
         let (metrics, (canary, picked)) = (Arc::new(telemetry::Metrics::new()), Canary::new());
         let canary = Arc::new(canary);
         let nodes = nodes(foundation, &neighbours);
-        let relay = Arc::new(relay(foundation, &gossip, &neighbours, nodes.clone()));
+        let relay = Arc::new(relay(config, foundation, &gossip, &neighbours, nodes.clone()));
         let outbound = origins(config, admin, relay.clone())?;
         let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
         let journal =
@@ -274,6 +274,7 @@ impl Services {
 }
 
 fn relay(
+    config: &Config,
     foundation: &Foundation,
     gossip: &Arc<Gossip>,
     neighbours: &Arc<Neighbours>,
@@ -288,6 +289,7 @@ fn relay(
         gossip: gossip.clone(),
         neighbours: neighbours.clone(),
         links: links.clone(),
+        local_origins: config.local_origins.clone(),
         avoided: Arc::default(),
         open: Mutex::default(),
     }

@@ -9,6 +9,14 @@ pub fn parse(given: &str) -> Result<SocketAddr, Invalid> {
     parse_with_default(given, Ipv4Addr::UNSPECIFIED.into())
 }
 
+/// Stands for all addresses, until a node has decided whether those of IPv6 are among them.
+pub const ANY: IpAddr = IpAddr::V6(Ipv4Addr::UNSPECIFIED.to_ipv6_mapped());
+
+/// The same for a node's public port, which a port alone opens on [`ANY`].
+pub fn parse_public(given: &str) -> Result<SocketAddr, Invalid> {
+    parse_with_default(given, ANY)
+}
+
 /// The same for the admin API, which a port alone opens only to this machine.
 pub fn parse_admin(given: &str) -> Result<SocketAddr, Invalid> {
     parse_with_default(given, Ipv4Addr::LOCALHOST.into())

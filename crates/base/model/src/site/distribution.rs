@@ -354,6 +354,15 @@ impl Distribution {
         self.origins.iter().find(|origin| origin.id == id)
     }
 
+    /// Its origins, and the services that its rules ask.
+    pub fn servers(&self) -> impl Iterator<Item = &Origin> {
+        let servers = self.rules.iter().filter_map(|rule| match &rule.forward_auth {
+            Some(auth) => Some(&auth.url.origin),
+            None => Some(&rule.jwt.as_ref()?.jwks_url.as_ref()?.origin),
+        });
+        self.origins.iter().chain(servers)
+    }
+
     /// The ids of its origins and origin groups.
     pub fn origin_ids(&self) -> impl Iterator<Item = &str> {
         let groups = self.origin_groups.iter().map(|group| group.id.as_str());

@@ -29,7 +29,7 @@ pub use path::OriginPath;
 pub use protocol::{OriginHttpVersion, OriginProtocolPolicy};
 pub use shield::ShieldChoice;
 pub use streams::is_event_stream;
-pub use tunnel::tunnel_name;
+pub use tunnel::{local_name, tunnel_name};
 
 pub(crate) use reading::list_or_url;
 
@@ -173,8 +173,8 @@ impl Origin {
         let refuse = |expected| Invalid::new("origin", url, expected);
         if !url.contains("://") {
             return Err(refuse("a URL such as http://127.0.0.1:3000"));
-        } else if url.starts_with(tunnel::SCHEME) {
-            return Origin::behind_tunnel(url);
+        } else if url.starts_with(tunnel::SCHEME) || url.starts_with(tunnel::LOCAL_SCHEME) {
+            return Origin::named(url);
         }
         let Url { is_https, authority: Authority { host, port }, path, .. } = Url::parse(url)?;
         let protocol_policy = match is_https {
@@ -207,6 +207,11 @@ impl Origin {
     /// The same for what people type: without a scheme, only port 443 means HTTPS, and a port alone
     /// is one of this machine.
     pub fn from_input(given: &str) -> Result<Origin, Invalid> {
+        if given.starts_with(['.', '/']) {
+            let expected = "a URL, or local://SITE for a folder that `shoal serve --origin` or a \
+                node's [local_origins] names";
+            return Err(Invalid::new("origin", given, expected));
+        }
         let port = given.trim_start_matches(':');
         let url = match crate::url::split(given) {
             _ if given.contains("://") || given.is_empty() => return Origin::at(given),
@@ -267,7 +272,7 @@ impl Origin {
     /// Its server: the name and one port, even if it is reached with and without TLS. Limits and
     /// the choice of shields are per server.
     pub fn server(&self) -> String {
-        if self.tunnel().is_some() {
+        if !self.has_address() {
             return self.domain_name.clone();
         }
         let port = if self.uses_tls(false) { self.https_port } else { self.http_port };

@@ -46,7 +46,7 @@ pub struct Rule {
     /// Its name in metrics and logs. The third rule is `rule-3` by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<DefinitionName>,
-    /// `count` only records what the rule would do.
+    /// `count` only records what the rule would do, and `off` switches it off.
     #[serde(skip_serializing_if = "Mode::is_enforce")]
     #[cfg_attr(feature = "schema", schema(default = "enforce"))]
     pub mode: Mode,
@@ -121,6 +121,8 @@ pub enum Mode {
     Enforce,
     /// Its matches are only recorded.
     Count,
+    /// It matches no request.
+    Off,
 }
 
 /// The action of a rule.

@@ -20,7 +20,7 @@ pub struct OriginPermit<'a> {
 pub struct OriginClient(Arc<dyn Origins>);
 
 impl<'a> OriginPermit<'a> {
-    /// Refuses a tunnel that was not created for the site.
+    /// Refuses a tunnel that was not created for the site, and another site's folder or socket.
     #[inline]
     pub fn check(
         ledger: &dyn Ledger,
@@ -32,6 +32,9 @@ impl<'a> OriginPermit<'a> {
                 Err(OriginError::Unreachable(format!(
                     "the site has no tunnel {name}: run `shoal tunnel create {name} --site {site}`"
                 )))
+            }
+            _ if origin.local().is_some_and(|owner| owner != site.as_str()) => {
+                Err(OriginError::Unreachable(format!("the site can only reach local://{site}")))
             }
             _ => Ok(OriginPermit { site, origin }),
         }

@@ -1,8 +1,9 @@
 //! TLS between operators and a node.
 //!
 //! A node shows the certificate in its settings, if there is one, or else its own, which the mesh's
-//! authority has signed. Browsers do not support the keys of nodes (Ed25519): they get a
-//! certificate that nobody has signed, and ask the operator whether to go on.
+//! authority has signed. Browsers do not support the keys of nodes (Ed25519): they get the
+//! viewers' certificate for their host, or else one that nobody has signed,
+//! and ask the operator whether to go on.
 
 use std::sync::Arc;
 
@@ -14,6 +15,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use tokio_rustls::TlsAcceptor;
 
+use crate::tls::certificates::Certificates;
 use crate::tls::watched::WatchedCertificate;
 
 /// Returns the certificate that the node has at the moment.
@@ -21,6 +23,7 @@ type Own = Box<dyn Fn() -> Arc<CertifiedKey> + Send + Sync>;
 
 struct Shown {
     given: Option<WatchedCertificate>,
+    of_sites: Option<Arc<Certificates>>,
     own: Own,
     for_browsers: Arc<CertifiedKey>,
 }
@@ -38,13 +41,19 @@ impl ResolvesServerCert for Shown {
         }
         let own = (self.own)();
         let is_supported = own.key.choose_scheme(hello.signature_schemes()).is_some();
-        Some(if is_supported { own } else { Arc::clone(&self.for_browsers) })
+        let of_site = || self.of_sites.as_ref()?.resolve(hello);
+        Some(if is_supported {
+            own
+        } else {
+            of_site().unwrap_or_else(|| Arc::clone(&self.for_browsers))
+        })
     }
 }
 
 /// Accepts TLS from operators, with the certificate in `given` or the node's `own`.
 pub fn accept_operators(
     given: Option<WatchedCertificate>,
+    of_sites: Option<Arc<Certificates>>,
     own: impl Fn() -> Arc<CertifiedKey> + Send + Sync + 'static,
 ) -> TlsAcceptor {
     let for_browsers = Arc::new(unsigned());
@@ -52,7 +61,7 @@ pub fn accept_operators(
         .with_safe_default_protocol_versions()
         .expect("the provider has ciphers for both versions")
         .with_no_client_auth()
-        .with_cert_resolver(Arc::new(Shown { given, own: Box::new(own), for_browsers }));
+        .with_cert_resolver(Arc::new(Shown { given, of_sites, own: Box::new(own), for_browsers }));
     config.alpn_protocols = vec![HTTP_1.to_vec()];
     TlsAcceptor::from(Arc::new(config))
 }

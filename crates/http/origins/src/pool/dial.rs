@@ -113,7 +113,7 @@ async fn relayed(
     timeout: Duration,
 ) -> Result<Option<Box<dyn Relayed>>, OriginError> {
     let to = &lane.to;
-    let Some(relay) = lane.ways.relay.as_ref().filter(|_| to.is_tunnel() || !to.via.is_empty())
+    let Some(relay) = lane.ways.relay.as_ref().filter(|_| !to.has_address() || !to.via.is_empty())
     else {
         return Ok(None);
     };

@@ -73,6 +73,9 @@ pub(super) fn hold(
     paths: &Paths<'_>,
     lookups: &dyn Lookups,
 ) -> bool {
+    if rule.mode == model::rule::Mode::Off {
+        return false;
+    }
     let reading = Reading::of(rule);
     let mut check =
         Check { request, asked: paths.asked, served: None, named: None, lookups, reading };

@@ -1,5 +1,6 @@
 //! What a site needs beside its own settings: ports and files of edges, a CA, the DNS, its origin.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use futures_util::future::{join, join_all};
@@ -27,7 +28,13 @@ impl Session {
         let edges_without_https = edges.filter(lacks_https).map(|it| it.to_string()).collect();
         let mut health = self.nodes.ask_all(&GetHealth { minutes: 1 }).await;
         health.retain(|_, health| health.as_ref().is_ok_and(|it| it.lacks_countries));
+        let names = self
+            .members
+            .peers()
+            .into_iter()
+            .flat_map(|it| [it.name.to_string(), it.region.to_string()]);
         Capabilities {
+            nodes_and_regions: BTreeSet::from_iter(names).into_iter().collect(),
             has_certificate_authority: self.state().resource(&Key::acme()).is_some(),
             edges_without_https,
             edges_without_countries: health.keys().map(ToString::to_string).collect(),
@@ -76,7 +83,10 @@ impl Session {
         let found = self.process.look_up(host).await;
         let list =
             |all: &[IpAddr]| all.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
-        let ours = if edges.is_empty() { "this machine".to_owned() } else { list(&edges) };
+        let public = Vec::from_iter(BTreeSet::from_iter(
+            edges.iter().copied().filter(|it| !it.is_loopback()),
+        ));
+        let ours = if public.is_empty() { "this machine".to_owned() } else { list(&public) };
         let ok = !found.is_empty() && found.iter().all(|address| edges.contains(address));
         let message = match ok {
             true => format!("{host} points to this mesh."),

@@ -38,6 +38,9 @@ pub struct CertificateStatus {
     pub origin: String,
     /// The hosts that it is for; `*.` stands for one label.
     pub hosts: Vec<String>,
+    /// The CA that has signed it; null if it is not there yet.
+    #[serde(default)]
+    pub issuer: Option<String>,
     /// When it began to be valid, in seconds since 1970; null if it is not there yet.
     pub issued: Option<u64>,
     /// When it expires, in seconds since 1970; null if it is not there yet.

@@ -14,6 +14,9 @@ pub struct Capabilities {
     pub edges_without_https: Vec<String>,
     /// The live edges without a countries file.
     pub edges_without_countries: Vec<String>,
+    /// The names of all nodes and regions, which `via` may have.
+    #[serde(default)]
+    pub nodes_and_regions: Vec<String>,
 }
 
 /// The domains and the origin of a site that may not exist yet.
@@ -62,7 +65,9 @@ pub struct HashedPassword {
 impl Capabilities {
     /// Whether `site` needs any of them.
     pub fn matter_to(site: &Distribution) -> bool {
-        needs_https(site) || site.needs_countries()
+        needs_https(site)
+            || site.needs_countries()
+            || site.origins.iter().any(|it| !it.via.is_empty())
     }
 
     /// What `site` needs, and the mesh lacks.
@@ -87,6 +92,15 @@ impl Capabilities {
                 "uses countries, but viewers have none on {}: set http.countries_file there",
                 self.edges_without_countries.join(", ")
             ));
+        }
+        // A node of an earlier release lists none.
+        let known = &self.nodes_and_regions;
+        for name in site.origins.iter().flat_map(|origin| &origin.via) {
+            if !known.is_empty() && !known.contains(&name.to_string()) {
+                found.push(format!(
+                    "via names {name}, which is no node and no region: `shoal status` lists them"
+                ));
+            }
         }
         found.iter().map(|warning| format!("{}: {warning}", site.name)).collect()
     }

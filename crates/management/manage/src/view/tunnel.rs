@@ -54,11 +54,7 @@ impl Tunnels {
 
     /// The tunnels of a site's origins, and of the servers that its rules ask.
     pub fn named_by(site: &Distribution) -> impl Iterator<Item = &str> {
-        let servers = site.rules.iter().filter_map(|rule| match &rule.forward_auth {
-            Some(auth) => Some(&auth.url.origin),
-            None => Some(&rule.jwt.as_ref()?.jwks_url.as_ref()?.origin),
-        });
-        site.origins.iter().chain(servers).filter_map(Origin::tunnel)
+        site.servers().filter_map(Origin::tunnel)
     }
 
     /// Whether `site` may use the tunnel of this `name`.

@@ -70,7 +70,10 @@ impl Rows {
 
 /// The row with these cells. An error has no target, whatever its format demands there.
 fn redirect(from: &str, to: &str, status: &str) -> Result<ListedRedirect, String> {
-    let status: u16 = status.parse().map_err(|_| format!("\"{status:.60}\" is not a status"))?;
+    let status: u16 = status
+        .trim_end_matches(".0")
+        .parse()
+        .map_err(|_| format!("\"{status:.60}\" is not a status"))?;
     let to = REDIRECT_STATUSES.contains(&status).then(|| Target::parse(to)).transpose();
     // `shop.example/old`, as Cloudflare has it.
     let scheme = if Url::is_absolute(from) && !from.contains("://") { "https://" } else { "" };

@@ -18,7 +18,7 @@ fn argument(argument: Arg) -> Arg {
     let flag = argument.get_long().unwrap_or_default();
     match argument.get_value_parser().type_id() {
         _ if flag == "admin-listen" => argument.value_parser(listen::parse_admin),
-        id if id == TypeId::of::<SocketAddr>() => argument.value_parser(listen::parse),
+        id if id == TypeId::of::<SocketAddr>() => argument.value_parser(listen::parse_public),
         _ if flag.ends_with("-mib") => argument.value_parser(|it: &str| size::parse(it, size::MIB)),
         _ if flag.ends_with("-gib") => argument.value_parser(sitefile::parse_gib),
         id if id == TypeId::of::<DistributionName>() => {

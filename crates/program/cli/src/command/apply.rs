@@ -95,6 +95,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         None if !domains.is_empty() => https::authority(&arguments.authority, globals).await?,
         given => given,
     };
+    let domains = https::added(domains, globals).await?;
     let mut writer = arguments.retry.writer(&globals.admin);
     if let Some(request) = authority.as_ref().filter(|_| arguments.staged.is_wanted()) {
         anyhow::ensure!(

@@ -93,13 +93,20 @@ pub(super) async fn wait(hosts: &[Host], admin: &Admin, is_quiet: bool) -> anyho
                 ),
             }
         }
-        let pending = pending.join(", ");
+        let pending = match pending.split_at_checked(5) {
+            Some((first, more @ [_, ..])) => {
+                format!("{} and {} more", first.join(", "), more.len())
+            }
+            _ => pending.join(", "),
+        };
         if pending.is_empty() {
             if is_announced {
                 output::note(paint(GOOD, "the certificates are ready"));
             }
             return Ok(());
-        } else if Machine.now().since(start) > ORDER_TIMEOUT {
+        } else if Machine.now().since(start)
+            > ORDER_TIMEOUT + Duration::from_secs(hosts.len() as u64)
+        {
             bail!("no certificate for {pending} yet: `shoal get certificates` shows the orders");
         } else if !is_announced && !is_quiet {
             output::note(format!("waiting for the certificate of {pending}"));

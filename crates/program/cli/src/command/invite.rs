@@ -122,7 +122,7 @@ fn advice(addresses: &[SocketAddr]) -> String {
         let port = first.port();
         return format!(
             "{first} can only be reached from this machine. For other machines, start the node \
-             again with --listen 0.0.0.0:{port} --advertise ADDRESS:{port}"
+             again with --listen {port} --advertise ADDRESS:{port}"
         );
     }
     let all: Vec<String> = addresses.iter().map(ToString::to_string).collect();

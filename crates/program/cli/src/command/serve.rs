@@ -17,7 +17,8 @@ use std::future::pending;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use anyhow::bail;
+use anyhow::{Context, bail, ensure};
+use folder::LocalOrigin;
 use model::{Host, Prefix, Region};
 use sitefile::Preset;
 use terminal::output;
@@ -40,7 +41,8 @@ use node::restart;
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// The web server to cache, such as localhost:3000 or https://www.example.org.
+    /// The web server to cache, such as localhost:3000, https://www.example.org or unix:PATH; or a
+    /// folder, such as ./dist.
     #[arg(long, value_name = "URL", conflicts_with = "join")]
     origin: Option<String>,
     /// The site's domain; may be repeated. Orders a certificate, which accepts the CA's terms, and
@@ -67,7 +69,7 @@ pub(crate) struct Arguments {
     /// Address for viewers with HTTPS and HTTP/3 [default: 127.0.0.1:8443].
     #[arg(long, value_name = "ADDR")]
     https: Option<SocketAddr>,
-    /// UDP address for other nodes [default: 0.0.0.0:7400].
+    /// UDP address for other nodes [default: 7400].
     #[arg(long, value_name = "ADDR")]
     listen: Option<SocketAddr>,
     /// Address or DNS name under which other nodes reach this one [default: detected].
@@ -97,17 +99,28 @@ pub(crate) struct Arguments {
 const EXAMPLES: &str = "\
 Examples:
   shoal serve --origin localhost:3000                   caches the site, for this machine
+  shoal serve --origin ./dist                           serves a folder instead
   shoal serve --domain shop.example                     the same node, for everybody, with HTTPS
   shoal serve --preset drupal --purge-from 127.0.0.1    the same, for Drupal on this machine
   shoal invite                                          on any node: prints the next command
   shoal serve --join TOKEN --http 80 --https 443        on another machine: joins the mesh
 A second node on the same machine needs ports and a directory of its own:
   shoal serve --join TOKEN --data-dir b --http 127.0.0.1:8081 --https 127.0.0.1:8444 \\
-              --listen 0.0.0.0:7401 --admin-listen 127.0.0.1:7481";
+              --listen 7401 --admin-listen 127.0.0.1:7481";
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     arguments.origin.as_deref().map(site::read).transpose()?;
+    if let Some(local) = arguments.origin.as_deref().and_then(LocalOrigin::parse) {
+        let is_new = setup::known(&arguments.data_dir)?.is_none();
+        ensure!(
+            !is_new || !local.is_missing(),
+            "--origin: there is no folder {local}; a socket is written unix:PATH"
+        );
+        local
+            .protecting(std::slice::from_ref(&arguments.data_dir))
+            .context("--origin and --data-dir")?;
+    }
     let setup = prepare(&arguments, globals).await?;
     let data_dir = arguments.data_dir.clone();
     let last = record::Record::read(&data_dir)?;
@@ -160,12 +173,15 @@ async fn run_guided(
 }
 
 fn node_arguments(arguments: &Arguments, globals: &Globals) -> run_node::Arguments {
+    let local = arguments.origin.as_deref().and_then(LocalOrigin::parse);
+    let resolve = |address| node::families::resolve(address, &arguments.data_dir);
     run_node::Arguments {
+        local_origin: local.map(|it| (site::NAME.into(), it.to_string())),
         config: Some(node_file::path(&arguments.data_dir)),
         data_dir: Some(arguments.data_dir.clone()),
-        http: arguments.http,
-        https: arguments.https,
-        listen: arguments.listen,
+        http: arguments.http.map(resolve),
+        https: arguments.https.map(resolve),
+        listen: arguments.listen.map(resolve),
         advertise: arguments.advertise.clone(),
         admin_listen: arguments.admin_listen,
         admin_token_file: globals.admin.token_file().map(Path::to_owned),
@@ -187,8 +203,8 @@ async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<set
     }
     if origin.is_none() {
         bail!(
-            "nothing to serve yet: give the site with --origin localhost:3000, or join a mesh \
-             with --join TOKEN (`shoal invite` on one of its nodes prints the token)"
+            "nothing to serve yet: give the site with --origin localhost:3000 or a folder, or join \
+             a mesh with --join TOKEN (`shoal invite` on one of its nodes prints the token)"
         );
     }
     setup::form(data_dir, &region.clone().map_or_else(|| DEFAULT_REGION.parse(), Ok)?)?;

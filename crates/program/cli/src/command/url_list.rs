@@ -8,7 +8,7 @@ use quick_xml::events::Event;
 
 /// Lines that get a warning of their own.
 const WARNINGS_MAX: usize = 5;
-/// What exports call their first column.
+/// What exports call that column.
 const HEADINGS: [&str; 9] =
     ["url", "urls", "uri", "path", "paths", "address", "page", "top pages", "loc"];
 
@@ -23,6 +23,29 @@ pub(super) struct UrlList {
 
 /// Reads `text`, the content of the file `name`.
 pub(super) fn parse(name: &str, text: &str) -> anyhow::Result<UrlList> {
+    let mut list = read(name, text)?;
+    let pasted = list.urls.iter().filter_map(|(line, url)| {
+        Some(format!("{name}:{line}: {}", lint::invisible_character(url)?))
+    });
+    list.warnings.extend(pasted.take(WARNINGS_MAX));
+    Ok(list)
+}
+
+fn read(name: &str, text: &str) -> anyhow::Result<UrlList> {
+    let is_url = |word: &str| word.starts_with('/') || word.contains("://");
+    if let Some(rows) = super::sheet::rows(text, is_heading, |cell| {
+        cell.starts_with('/') || cell.starts_with("http")
+    }) {
+        let cells =
+            rows.into_iter().filter_map(|(line, cells)| Some((line, cells.into_iter().next()?)));
+        let urls = Vec::from_iter(cells.filter(|(_, url)| !url.is_empty()));
+        if let Some((line, _)) =
+            urls.iter().find(|(_, url)| url.split_whitespace().skip(1).any(is_url))
+        {
+            bail!("{name}:{line}: several URLs, expected one on each line");
+        }
+        return Ok(UrlList { urls, warnings: Vec::new() });
+    }
     if text.trim_start().starts_with('<') {
         let urls = sitemap(text).context(name.to_owned())?;
         return Ok(UrlList { urls, warnings: Vec::new() });
@@ -34,7 +57,6 @@ pub(super) fn parse(name: &str, text: &str) -> anyhow::Result<UrlList> {
     let mut list = UrlList::default();
     for (number, line) in lines {
         let (url, rest) = first_column(line, separator);
-        let is_url = |word: &str| word.starts_with('/') || word.contains("://");
         let has_second = !rest.starts_with(['\t', ',', ';']) && is_url(rest.trim_start());
         ensure!(
             !has_second && !url.split(' ').skip(1).any(is_url),
@@ -56,7 +78,11 @@ pub(super) fn parse(name: &str, text: &str) -> anyhow::Result<UrlList> {
 
 fn is_header(line: &str) -> bool {
     let first = line.split([',', ';', '\t']).next().unwrap_or(line);
-    HEADINGS.contains(&first.trim_matches([' ', '"']).to_lowercase().as_str())
+    is_heading(first)
+}
+
+fn is_heading(cell: &str) -> bool {
+    HEADINGS.contains(&cell.trim_matches([' ', '"']).to_lowercase().as_str())
 }
 
 /// A tab always ends it. A comma or semicolon may be part of a URL, so it needs a header row.
@@ -116,6 +142,7 @@ mod tests {
         for text in [
             "# list\n/a.css\n\n/b?c=1&d\n",
             "/a.css\t200\n/b?c=1&d\t404",
+            "sep=;\nTop pages\n\nviews;title;url\n5;\"Two\nlines\";/a.css\n3;B;/b?c=1&d",
             "URL,Status\r\n/a.css,200\r\n/b?c=1&d,\r\n,\r\n",
             "\"Address\";\"Code\"\n\"/a.css\";200\n/b?c=1&d;200",
             "\"/a.css\",200\n\"/b?c=1&d\"",

@@ -185,6 +185,9 @@ async fn open_log(
     let machine = Arc::new(Applied(network.replica.clone()));
     let group = Group::open(options, machine, network.clone()).await?;
     if claim == Claim::New {
+        if directory::read(&config.data_dir)?.is_none() {
+            crate::data::families::record(&config.data_dir)?;
+        }
         directory::record(&config.data_dir, me)?;
     }
     let shelf = Shelf::open(&place, group.journal(), &network.replica).await?;

@@ -62,6 +62,10 @@ pub(super) struct File {
     /// to the size of its cache.
     #[schema(minimum = 1, maximum = 1000)]
     pub(super) capacity: Option<u32>,
+    /// Folders and Unix sockets by the name of their site, such as `docs = "/srv/docs"` or
+    /// `app = "unix:/run/app.sock"`. Only that site reaches one, as the origin `local://SITE`.
+    #[serde(default)]
+    pub(super) local_origins: BTreeMap<String, String>,
     /// Traffic between nodes, and leases.
     #[serde(default)]
     pub(super) mesh: MeshTable,
@@ -108,8 +112,8 @@ pub(super) struct File {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct MeshTable {
-    /// UDP address for all traffic between nodes.
-    #[schema(value_type = Option<String>, default = "0.0.0.0:7400")]
+    /// UDP address for all traffic between nodes. Default: port 7400 of all addresses.
+    #[schema(value_type = Option<String>)]
     pub(super) listen: Option<SocketAddr>,
     /// `HOST:PORT` at which peers reach the node, if not at `listen`. The host may be a DNS name.
     #[schema(value_type = Option<String>)]
@@ -133,8 +137,8 @@ pub(super) struct MeshTable {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct HttpTable {
-    /// TCP address for HTTP/1.1 and HTTP/2 without TLS.
-    #[schema(value_type = Option<String>, default = "0.0.0.0:8080")]
+    /// TCP address for HTTP/1.1 and HTTP/2 without TLS. Default: port 8080 of all addresses.
+    #[schema(value_type = Option<String>)]
     pub(super) listen: Option<SocketAddr>,
     /// IP addresses at which viewers reach this edge, for DNS answers. Default: that of `listen`.
     #[serde(default)]

@@ -66,13 +66,16 @@ pub struct Flags {
     /// Share of objects that the node owns, where an average node has 100 [default: by cache size].
     #[arg(long, env = "SHOAL_CAPACITY")]
     pub capacity: Option<u32>,
-    /// UDP address for peers [default: 0.0.0.0:7400].
+    /// The site and the path of `shoal serve --origin`, if that is a folder or socket.
+    #[arg(skip)]
+    pub local_origin: Option<(String, String)>,
+    /// UDP address for peers [default: 7400].
     #[arg(long, env = "SHOAL_LISTEN", value_name = "ADDR")]
     pub listen: Option<SocketAddr>,
     /// Address or DNS name under which peers reach the node, if it is not that of --listen.
     #[arg(long, env = "SHOAL_ADVERTISE", value_name = "HOST:PORT")]
     pub advertise: Option<Advertise>,
-    /// TCP address for viewers [default: 0.0.0.0:8080].
+    /// TCP address for viewers [default: 8080].
     #[arg(long, env = "SHOAL_HTTP", value_name = "ADDR")]
     pub http: Option<SocketAddr>,
     /// TCP and UDP address for viewers who use TLS [default: none].

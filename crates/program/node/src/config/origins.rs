@@ -38,7 +38,7 @@ pub(crate) struct OriginSettings {
     pub(crate) public_only: bool,
     /// The files of the certificate that it shows to origins that ask for one.
     pub(crate) client_certificate: Option<CertificateFile>,
-    credentials_file: Option<PathBuf>,
+    pub(super) credentials_file: Option<PathBuf>,
     credentials_profile: Option<String>,
 }
 

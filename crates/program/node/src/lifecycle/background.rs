@@ -120,6 +120,7 @@ fn route_viewers(
         };
         let journal = services.journal.clone();
         endless(measurements::keep(measurements.clone(), journal, Arc::new(bounds)).boxed());
+        endless(crate::routing::addresses::warn(config, me, foundation.replica.clone()).boxed());
         endless(paths::keep(measurements.clone()).boxed());
     }
 }

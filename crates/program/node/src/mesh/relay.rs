@@ -17,7 +17,7 @@ use futures_util::future::BoxFuture;
 use membership::{Gossip, Neighbours};
 use model::limits::HANDSHAKE;
 use model::limits::tunnels::RELAYED_MAX;
-use model::origin::tunnel_name;
+use model::origin::{local_name, tunnel_name};
 use model::{Member, Moment, NodeName, Origin};
 use origins::{Outbound, Relayed};
 use ports::Members;
@@ -43,6 +43,8 @@ type Avoided = Mutex<BTreeMap<(NodeName, String), Moment>>;
 pub(crate) struct Relay {
     pub(crate) me: Member,
     pub(crate) connectors: Arc<Connectors>,
+    /// This machine's folders and sockets, by site.
+    pub(crate) local_origins: BTreeMap<String, folder::LocalOrigin>,
     pub(crate) replica: Arc<Replica>,
     pub(crate) gossip: Arc<Gossip>,
     pub(crate) neighbours: Arc<Neighbours>,
@@ -66,6 +68,11 @@ impl origins::Relay for Relay {
         port: u16,
         via: &'a [NodeName],
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>> {
+        if let Some(site) =
+            local_name(domain_name).filter(|_| via.is_empty() || self.member().is_among(via))
+        {
+            return self.open_local(site).map(|opened| Ok(Some(Box::new(opened?) as _))).boxed();
+        }
         let open = async move {
             let dial = Dial { domain_name: domain_name.to_owned(), port };
             let (nodes, mut failure) = match tunnel_name(domain_name) {
@@ -137,6 +144,9 @@ impl Relay {
         // A peer reaches nothing through this node that no site names.
         let found = configured(&self.replica.state(), &self.member(), dial);
         let (origin, tls) = found.first().ok_or_else(|| format!("no site reaches it via {me}"))?;
+        if let Some(site) = origin.local() {
+            return self.open_local(site).await;
+        }
         let explain = |error| format!("at {me}, {error}");
         // A peer that may connect by itself has chosen this node as its fallback: that cannot loop.
         // A dial has no `via`, so all origins that it may mean must have the same.
@@ -147,6 +157,17 @@ impl Relay {
             true => Box::new(origins.connect_with_fallback(origin, *tls).await.map_err(explain)?),
             false => Box::new(origins.connect(origin, *tls).await.map_err(explain)?),
         })
+    }
+
+    async fn open_local(&self, site: &str) -> Result<Box<dyn Duplex>, String> {
+        let me = &self.me.name;
+        let missing = || {
+            format!(
+                "{me} has no folder or socket for {site}: add it to [local_origins] in its file"
+            )
+        };
+        let opened = self.local_origins.get(site).ok_or_else(missing)?.connect().await;
+        Ok(Box::new(opened.map_err(|error| format!("{me} cannot open it: {}", error.kind()))?))
     }
 
     /// A connection through a connector of this node. While all of these fail, it leads through a

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use acme::{Client, Safe, renewal, revocation};
+use acme::{Client, Safe, renewal, replacement, revocation};
 use follow::Follow;
-use futures_util::future::join3;
+use futures_util::future::join4;
 use gateway::Pair;
 use model::{Certificate, CertificateOrigin, Sealed, SecretName};
 
@@ -39,5 +39,11 @@ impl Safe for Desk {
 pub(crate) async fn keep(follow: Arc<Follow>, vault: Arc<Vault>, dns_hook: Option<PathBuf>) {
     let client = Client::new(follow.clone(), Arc::new(Desk(vault)), dns_hook);
     let orders = follow::order_certificates(&follow, &client);
-    join3(orders, renewal::keep_asking(&client), revocation::keep_revoking(&client)).await;
+    join4(
+        orders,
+        renewal::keep_asking(&client),
+        replacement::follow_directory(&client),
+        revocation::keep_revoking(&client),
+    )
+    .await;
 }

@@ -46,21 +46,15 @@ impl Measurements {
     /// Nothing yet, for the node `me`.
     pub(crate) fn of(config: &Config, me: &Member) -> Measurements {
         let settings = &config.routing;
-        let own = |listen: IpAddr| match listen.is_unspecified() {
-            true if settings.addresses.is_empty() => vec![me.address.ip()],
-            true => settings.addresses.clone(),
-            false => vec![listen],
-        };
-        let addresses = match settings.addresses.is_empty() {
-            true => own(config.http.ip()),
-            false => settings.addresses.clone(),
-        };
+        let addresses = super::addresses::of_edge(config, me);
         let round = (Machine.since_1970().as_secs() / EVERY.as_secs()) as u32;
         let place = settings.location.map(|degrees| degrees.map(|one| (one * 10.0).round() as i16));
         let front = Front { addresses, price_class: settings.price_class, place };
         Measurements {
             front: me.tiers.contains(Tier::Edge).then_some(front),
-            name_server: config.dns.as_ref().map_or(Vec::new(), |dns| own(dns.listen.ip())),
+            name_server: config.dns.as_ref().map_or(Vec::new(), |dns| {
+                super::addresses::of_name_server(config, me, dns.listen.ip())
+            }),
             inside: Mutex::new(Inside {
                 samples: Samples::since_round(round),
                 ..Inside::default()

@@ -85,11 +85,14 @@ impl Advertise {
         Ok(())
     }
 
-    /// The addresses that `listen` can have, those of its own family first.
+    /// The addresses that `listen` can have, those of its own family first. If it has both, that is
+    /// IPv4, which more peers reach.
     async fn look_up(&self, listen: SocketAddr) -> Vec<SocketAddr> {
         let found = tokio::net::lookup_host(&self.0).await.into_iter().flatten();
         let mut found: Vec<_> = found.filter(|one| one.is_ipv4() || listen.is_ipv6()).collect();
-        found.sort_by_key(|one| one.is_ipv6() != listen.is_ipv6());
+        found.sort_by_key(|one| {
+            one.is_ipv6() != (listen.is_ipv6() && !listen.ip().is_unspecified())
+        });
         found
     }
 }

@@ -4,26 +4,40 @@ use model::redirect_list::ListedRedirect;
 
 use super::{Rows, redirect};
 
-/// Whether the first row has a source and a target with only spaces or tabs between them.
+/// Whether one of the first two rows has a source and a target with only spaces or tabs between them.
 pub(super) fn is_format_of(text: &str) -> bool {
-    let words = lines(text).next().map(|(_, words)| words).unwrap_or_default();
-    let [from, rest @ ..] = &words[..] else { return false };
+    // A sheet with tabs has them in every row, and may have a header, or spaces in its URLs.
+    let has_tabs =
+        text.lines().filter(|it| is_row(it)).all(|it| it.contains('\t') && !it.contains('!'));
+    let has_header =
+        lines(text).next().is_some_and(|(_, words)| !words.iter().any(|it| is_url(it)));
+    let is_sheet =
+        has_tabs && (has_header || super::sheet::read(text, &mut Rows::default()).is_ok());
+    !is_sheet && lines(text).take(2).any(|(_, words)| has_source_and_target(&words))
+}
+
+fn has_source_and_target(words: &[&str]) -> bool {
+    let [from, rest @ ..] = words else { return false };
     let Some(to) = rest.iter().find(|word| !is_parameter(word)) else { return false };
     let has_cell = [",/", ";/", ",http", ";http", ",\"", ";\""].iter().any(|it| from.contains(it));
-    // A sheet with tabs has them in every row, and may have spaces in its URLs.
-    let is_sheet =
-        text.lines().filter(|it| is_row(it)).all(|it| it.contains('\t') && !it.contains('!'));
-    is_url(from) && is_url(to) && !from.ends_with([',', ';']) && !has_cell && !is_sheet
+    is_url(from) && is_url(to) && !from.ends_with([',', ';']) && !has_cell
 }
 
 pub(super) fn read(text: &str, rows: &mut Rows) -> Result<(), (u64, String)> {
     rows.is_ordered = true;
+    let mut mistakes = Vec::new();
     for (line, words) in lines(text) {
-        match row(&words).map_err(|problem| (line, problem))? {
-            Ok(row) => rows.add(line, row).map_err(|problem| (line, problem))?,
-            Err(reason) => rows.skip(line, reason),
+        match row(&words) {
+            Ok(Ok(row)) => rows.add(line, row).map_err(|problem| (line, problem))?,
+            Ok(Err(reason)) => rows.skip(line, reason),
+            Err(problem) => mistakes.push((line, problem)),
         }
     }
+    // With more mistakes than redirects, it is probably another format.
+    if mistakes.len() > rows.all.len() {
+        return Err(mistakes.swap_remove(0));
+    }
+    mistakes.iter().for_each(|(line, problem)| rows.skip(*line, problem));
     Ok(())
 }
 

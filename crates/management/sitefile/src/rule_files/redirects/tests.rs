@@ -91,6 +91,19 @@ fn mistakes_have_their_line() {
         let error = parse(&format!("/a,/b\n{second}"), &[]).unwrap_err();
         assert!(error.starts_with("line 2: "), "{second}: {error}");
     }
-    assert!(parse("/a /b\n/c", &[]).unwrap_err().starts_with("line 2: "));
+    assert!(parse("/a /b\n/c\n/d", &[]).unwrap_err().starts_with("line 2: "));
     assert!(parse("", &[]).is_err() && parse("from,to\n", &[]).is_err());
+}
+
+#[test]
+fn tabs_and_one_odd_line_leave_the_other_redirects() {
+    for (text, line) in [
+        ("/a\t/b\t301\n/*\t/index.html\t200", 2),
+        ("/a\t\t/b\n/c\t/d\tsoon", 2),
+        (":lang/c /d 302\n/a /b", 1),
+    ] {
+        let (list, warnings) = parse(text, &[]).unwrap();
+        assert_eq!(list, parse("/a,/b,301.0", &[]).unwrap().0, "{text}");
+        assert!(warnings[0].starts_with(&format!("line {line}: is left out")), "{warnings:?}");
+    }
 }

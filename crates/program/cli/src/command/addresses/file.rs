@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail, ensure};
-use ipnet::{IpNet, IpSubnets, Ipv4Subnets, Ipv6Subnets};
+use ipnet::IpNet;
 use model::Prefix;
 use model::limits::rules::ADDRESS_ENTRIES_MAX;
 use serde_json::Value;
@@ -52,6 +52,19 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
         // Spamhaus has one object on each line.
         for value in serde_json::Deserializer::from_str(text).into_iter() {
             collect("", &value.context("expected JSON")?, &mut all)?;
+        }
+    } else if let Some(rows) = crate::command::sheet::rows(text, is_header, |cell| {
+        cell.split(' ').any(|it| entry(it).is_ok())
+    }) {
+        for (number, cells) in rows
+            .into_iter()
+            .filter(|(_, cells)| cells.first().is_none_or(|it| !it.starts_with(';')))
+        {
+            let line = cells.join(",");
+            all.extend(
+                row(line.split('#').next().unwrap_or_default())
+                    .with_context(|| format!("line {number}"))?,
+            );
         }
     } else {
         let lines =
@@ -128,21 +141,16 @@ fn entry(given: &str) -> anyhow::Result<Vec<Prefix>> {
         let (one, other) = given.split_once(separator)?;
         Some([one.trim().parse::<IpAddr>().ok()?, other.trim().parse().ok()?])
     };
-    let prefix = |net: IpNet| Prefix::around(net.addr(), net.prefix_len());
     if let Some([address, mask]) = pair('/') {
         let net =
             IpNet::with_netmask(address, mask).map_err(|_| anyhow!("{mask} is no netmask"))?;
         return Ok(vec![Prefix::parse(&net.to_string())?]);
     }
-    let range: IpSubnets = match pair('-') {
-        Some([IpAddr::V4(first), IpAddr::V4(last)]) if first <= last => {
-            Ipv4Subnets::new(first, last, 0).into()
-        }
-        Some([IpAddr::V6(first), IpAddr::V6(last)]) if first <= last => {
-            Ipv6Subnets::new(first, last, 0).into()
-        }
-        Some(_) => {
-            bail!("\"{given}\" given, expected a range from the lower address to the higher")
+    match pair('-') {
+        Some([first, last]) => {
+            Prefix::covering(first, last).map(Vec::from_iter).with_context(|| {
+                format!("\"{given}\" given, expected a range from the lower address to the higher")
+            })
         }
         None if given
             .split('.')
@@ -154,10 +162,9 @@ fn entry(given: &str) -> anyhow::Result<Vec<Prefix>> {
         }
         None => {
             let parsed = Prefix::parse_or_address(given);
-            return Ok(vec![parsed.map_err(|error| anyhow!("\"{given:.60}\" given, {error}"))?]);
+            Ok(vec![parsed.map_err(|error| anyhow!("\"{given:.60}\" given, {error}"))?])
         }
-    };
-    Ok(range.map(prefix).collect())
+    }
 }
 
 #[cfg(test)]
@@ -190,5 +197,12 @@ mod tests {
         }
         assert!(parse(r#"{"hooks": ["192.0.2.7/32", "x"]}"#).is_err());
         assert!(parse("# nothing\n").is_err());
+    }
+
+    #[test]
+    fn column_is_found_below_titles() {
+        let text = "sep=,\nBlocked IPs, 1.2.2027\n\ndescription,ip\n\"two\nlines\",192.0.2.1\nb,10.0.0.0/8\n";
+        assert_eq!(parse(text).unwrap(), parse("192.0.2.1\n10.0.0.0/8").unwrap());
+        assert!(parse(&format!("{text}\nc,10.0.0")).unwrap_err().to_string().contains("line 9"));
     }
 }

@@ -1,7 +1,7 @@
 //! What `https = true` asks of `shoal apply` beside the site's own settings.
 
 use anyhow::ensure;
-use manage::view::{AuthorityRequest, Identity};
+use manage::view::{AuthorityRequest, Certificates, Identity};
 use model::Host;
 use sitefile::Site;
 use terminal::output;
@@ -15,6 +15,26 @@ use crate::command::certificate_orders::{self, DefaultAuthority};
 pub(super) fn domains(file: &Site) -> Vec<Host> {
     let sites = file.distribution.iter().filter(|site| file.with_https.contains(&site.name));
     sites.flat_map(|site| certificate_orders::orderable(&site.aliases)).collect()
+}
+
+/// Those of `domains` that the mesh does not order yet. One customer's broken DNS must not fail every
+/// later change.
+pub(super) async fn added(mut domains: Vec<Host>, globals: &Globals) -> anyhow::Result<Vec<Host>> {
+    if domains.is_empty() {
+        return Ok(domains);
+    }
+    let Certificates { certificates } = globals.admin.get("/v1/certificates", DEADLINE).await?;
+    let mut failing = 0;
+    for known in certificates.iter().filter(|it| it.next_renewal.is_some()) {
+        let own = domains.extract_if(.., |domain| domain.as_str() == known.name).count();
+        failing += if known.last_error.is_some() { own } else { 0 };
+    }
+    if failing > 0 && !globals.json {
+        output::note(format!(
+            "the certificate order fails for {failing} of the earlier domains: `shoal get certificates` says why"
+        ));
+    }
+    Ok(domains)
 }
 
 /// The CA to set, if the mesh has none.

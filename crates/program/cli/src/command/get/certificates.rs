@@ -9,7 +9,7 @@ use crate::client::Globals;
 use crate::command::get::{DEADLINE, retain_named};
 use crate::command::when;
 use node::host::Machine;
-use terminal::output::{BAD, paint};
+use terminal::output::{BAD, inline, paint};
 use terminal::table::{Fit, Left, Table};
 
 /// Below it, a renewal is shown in minutes.
@@ -32,13 +32,18 @@ pub(super) async fn run(name: Option<String>, globals: &Globals) -> anyhow::Resu
 }
 
 fn table(certificates: &[CertificateStatus], now: Duration) -> String {
-    let mut table =
-        Table::new([("NAME", Fit), ("EXPIRES", Left(11)), ("RENEWAL", Left(11)), ("FOR", Fit)]);
+    let mut table = Table::new([
+        ("NAME", Fit),
+        ("EXPIRES", Left(11)),
+        ("RENEWAL", Left(11)),
+        ("FOR", Fit),
+        ("ISSUER", Fit),
+    ]);
     certificates.iter().for_each(|one| add_row(&mut table, one, now));
     table.to_string()
 }
 
-fn add_row(table: &mut Table<4>, one: &CertificateStatus, now: Duration) {
+fn add_row(table: &mut Table<5>, one: &CertificateStatus, now: Duration) {
     let day = |at: u64| {
         let date = when::date(Duration::from_secs(at));
         date.split(' ').take(3).collect::<Vec<_>>().join(" ")
@@ -54,7 +59,13 @@ fn add_row(table: &mut Table<4>, one: &CertificateStatus, now: Duration) {
         }
         Some(at) => day(at),
     };
-    table.row([one.name.clone(), expires, renewal, one.hosts.join(", ")]);
+    table.row([
+        one.name.clone(),
+        expires,
+        renewal,
+        one.hosts.join(", "),
+        inline(one.issuer.as_deref().unwrap_or("-")),
+    ]);
     if let Some(error) = &one.last_error {
         table.line(paint(BAD, format!("  {error}")));
     }
@@ -74,14 +85,15 @@ mod tests {
             origin: "imported".into(),
             hosts: vec!["shop.example".into(), "*.shop.example".into()],
             issued: Some(0),
+            issuer: Some("Shop CA".into()),
             expires: Some(1_798_028_650),
             next_renewal: None,
             last_error: None,
             missing_on: vec!["edge-7".into()],
         };
         let shown = anstream::adapter::strip_str(&table(&[one], Duration::ZERO)).to_string();
-        let expect = "NAME  EXPIRES      RENEWAL      FOR\n\
-            shop  23 Dec 2026  by import    shop.example, *.shop.example\n  \
+        let expect = "NAME  EXPIRES      RENEWAL      FOR                           ISSUER\n\
+            shop  23 Dec 2026  by import    shop.example, *.shop.example  Shop CA\n  \
             not served by edge-7\n";
         assert_eq!(shown, expect);
     }

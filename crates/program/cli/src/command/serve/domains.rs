@@ -1,7 +1,7 @@
 //! `--domain` of `shoal serve`: public ports, a disk cache, and a site with HTTPS.
 
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
@@ -36,7 +36,7 @@ pub(super) fn imply(flags: &mut run_node::Arguments, data_dir: &Path) -> anyhow:
     ] {
         let present = node_file::get(&file, Key::In(table, "listen"));
         if flag.is_none() && present.is_none_or(|it| it.as_str() == Some(initial)) {
-            *flag = Some(public(port)?);
+            *flag = Some(public(port, data_dir)?);
         }
     }
     if flags.disk_gib.is_none() && file.get("cache").and_then(|it| it.get("disk")).is_none() {
@@ -47,8 +47,8 @@ pub(super) fn imply(flags: &mut run_node::Arguments, data_dir: &Path) -> anyhow:
     Ok(())
 }
 
-fn public(port: u16) -> anyhow::Result<SocketAddr> {
-    let address = SocketAddr::from((Ipv4Addr::UNSPECIFIED, port));
+fn public(port: u16, data_dir: &Path) -> anyhow::Result<SocketAddr> {
+    let address = node::families::resolve((model::listen::ANY, port).into(), data_dir);
     // systemd may have bound it for us. Other errors are the node's to report.
     let is_denied = |error: std::io::Error| error.kind() == ErrorKind::PermissionDenied;
     if std::env::var_os("LISTEN_FDS").is_none() && TcpListener::bind(address).is_err_and(is_denied)

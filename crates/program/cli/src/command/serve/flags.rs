@@ -90,6 +90,11 @@ fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key, Value)>
     let level = given.log_level.filter(|_| !is_level_from_variable(given));
     let level = level.and_then(|level| level.to_possible_value());
     let all = [
+        (
+            "--origin",
+            Key::In("local_origins", super::site::NAME),
+            text(given.local_origin.as_ref().map(|(_, path)| path)),
+        ),
         ("--http", Key::In("http", "listen"), text(given.http)),
         ("--https", Key::In("https", "listen"), text(given.https)),
         ("--listen", Key::In("mesh", "listen"), text(given.listen)),

@@ -37,9 +37,9 @@ pub(super) fn create(data_dir: &Path, name: &NodeName, entrance: &str) -> anyhow
          data_dir = {directory}\n\
          {entrance}\n\n\
          [http]\n\
-         listen = \"127.0.0.1:8080\"   # 0.0.0.0:80 serves everybody\n\n\
+         listen = \"127.0.0.1:8080\"   # 80 serves everybody\n\n\
          [https]\n\
-         listen = \"127.0.0.1:8443\"   # 0.0.0.0:443 serves everybody\n\n\
+         listen = \"127.0.0.1:8443\"   # 443 serves everybody\n\n\
          [admin]\n\
          allow_key_export = true     # `shoal backup` includes the keys of certificates\n\n\
          [log]\n\

@@ -26,7 +26,8 @@ use crate::client::Admin;
 use crate::command::certificate_orders::{self, AUTHORITY_PATH, DefaultAuthority};
 use node::config::Config;
 
-const NAME: &str = "site";
+pub(super) const NAME: &str = "site";
+const LOCAL: &str = "local://site";
 const TARGET: &str = "/v1/distributions/site";
 const DEADLINE: Duration = Duration::from_secs(15);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -35,6 +36,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The site with the origin at `url`.
 pub(super) fn read(url: &str) -> anyhow::Result<Distribution> {
+    let url = folder::LocalOrigin::parse(url).map_or(url, |_| LOCAL);
     let http_version = Some(HttpVersion::Http2And3);
     Ok(Distribution { http_version, ..Distribution::of_origin(NAME.parse()?, url)? })
 }
@@ -63,6 +65,8 @@ pub(super) struct Guide {
     setup: Setup,
     /// The `--origin` of this start.
     origin: Option<String>,
+    /// The folder or socket of the site.
+    local: Option<String>,
     authority: DefaultAuthority,
 }
 
@@ -79,7 +83,19 @@ impl Guide {
         let admin = config.admin.listen;
         let client = Admin::at(admin, config.admin.token_file.clone());
         let node = config.name.clone();
-        Guide { http: config.http, https, admin, client, node, data_dir, setup, origin, authority }
+        let local = config.local_origins.get(NAME).map(ToString::to_string);
+        Guide {
+            http: config.http,
+            local,
+            https,
+            admin,
+            client,
+            node,
+            data_dir,
+            setup,
+            origin,
+            authority,
+        }
     }
 
     /// Returns when the node takes commands.
@@ -200,12 +216,18 @@ impl Guide {
             7480 => String::new(),
             _ => format!(" --admin http://{}", reached_at(self.admin)),
         };
+        let origin = |site: &Distribution| {
+            site.origins[0]
+                .local()
+                .and(self.local.clone())
+                .unwrap_or_else(|| asked_at(&site.origins[0]))
+        };
         let what = match (self.setup, site) {
             (_, Some(site)) if site.orders_certificates() && certified.is_none() => {
-                format!("viewers reach {} once there is a certificate", asked_at(&site.origins[0]))
+                format!("viewers reach {} once there is a certificate", origin(site))
             }
             (_, Some(site)) => {
-                format!("caching {} at {}", asked_at(&site.origins[0]), paint(BOLD, &url))
+                format!("caching {} at {}", origin(site), paint(BOLD, &url))
             }
             (Setup::Joined, None) => format!("joined: serving the mesh's sites at {url}"),
             (Setup::Formed | Setup::Known, None) => format!("serving at {url}"),
@@ -244,7 +266,18 @@ fn updated(
     let is_origin_new = mem::take(&mut record.is_origin_pending);
     let preset = application.preset.filter(|_| mem::take(&mut application.is_preset_pending));
     match (&mut site, mem::take(&mut application.is_domain_pending)) {
-        (Some(site), true) => domains::apply(&application.domains, site),
+        (Some(site), true) => {
+            for dropped in site
+                .aliases
+                .iter()
+                .filter(|it| it.as_str() != "*" && !application.domains.contains(it))
+            {
+                output::note(format!(
+                    "warning: {dropped} is no longer served: to keep it, add --domain {dropped}"
+                ));
+            }
+            domains::apply(&application.domains, site);
+        }
         (None, true) if !is_origin_new => {
             output::note(format!("--domain has no effect: there is no site `{NAME}`"));
         }

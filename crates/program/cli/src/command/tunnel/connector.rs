@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -45,7 +45,8 @@ pub(super) struct Arguments {
     /// The token that `shoal tunnel create` printed, a file that has it, or - for standard input.
     #[arg(env = "SHOAL_TUNNEL_TOKEN", hide_env_values = true)]
     token: String,
-    /// The origin: HOST:PORT, or unix:PATH. The mesh can reach nothing else from here.
+    /// The origin: HOST:PORT, a folder such as ./dist, or unix:PATH. The mesh can reach nothing else
+    /// from here.
     #[arg(long, value_name = "ADDRESS", value_parser = Target::parse)]
     to: Target,
     /// The UDP address of a node, beside those in the token; may be repeated.
@@ -91,6 +92,12 @@ pub(super) async fn run(
     Arguments { token, to, nodes, drain_seconds }: Arguments,
     is_json: bool,
 ) -> anyhow::Result<()> {
+    let private =
+        [token.as_str(), "shoal-data"].map(PathBuf::from).into_iter().filter(|it| it.exists());
+    let to = match to {
+        Target::Local(local) => Target::Local(local.protecting(&Vec::from_iter(private))?),
+        tcp @ Target::Tcp(_) => tcp,
+    };
     let token = read_token(&token)?;
     for name in &nodes {
         let has_port = model::Authority::parse(name).is_ok_and(|it| it.port.is_some());

@@ -2,12 +2,12 @@
 
 use std::fmt;
 use std::io;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::ensure;
+use folder::LocalOrigin;
 use model::Origin;
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::TcpStream;
 use transport::pipe::Duplex;
 
 /// Less than an origin's `connection_timeout_seconds`, so that the node learns the reason.
@@ -17,15 +17,15 @@ const TIMEOUT: Duration = Duration::from_secs(8);
 pub(super) enum Target {
     /// Host and port.
     Tcp(String),
-    Unix(PathBuf),
+    Local(LocalOrigin),
 }
 
 impl Target {
     pub(super) fn parse(given: &str) -> anyhow::Result<Target> {
-        if let Some(path) = given.strip_prefix("unix:").or(given.starts_with('/').then_some(given))
-        {
-            ensure!(!path.is_empty(), "expected a path, such as unix:/run/app.sock");
-            return Ok(Target::Unix(path.into()));
+        ensure!(given != "unix:", "expected a path, such as unix:/run/app.sock");
+        if let Some(local) = LocalOrigin::parse(given) {
+            ensure!(!given.starts_with('.') || !local.is_missing(), "there is no folder {local}");
+            return Ok(Target::Local(local));
         }
         let origin = Origin::from_input(given)?;
         ensure!(
@@ -47,7 +47,7 @@ impl Target {
 
     async fn open(&self) -> io::Result<Box<dyn Duplex>> {
         match self {
-            Target::Unix(path) => Ok(Box::new(UnixStream::connect(path).await?)),
+            Target::Local(local) => Ok(Box::new(local.connect().await?)),
             Target::Tcp(address) => {
                 let tcp = TcpStream::connect(address).await?;
                 tcp.set_nodelay(true)?;
@@ -61,7 +61,7 @@ impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Target::Tcp(address) => f.write_str(address),
-            Target::Unix(path) => write!(f, "unix:{}", path.display()),
+            Target::Local(local) => local.fmt(f),
         }
     }
 }
@@ -77,12 +77,12 @@ mod tests {
             ("http://app", "app:80"),
             ("app:443", "app:443"),
             ("[::1]:80", "[::1]:80"),
-            ("/run/a.sock", "unix:/run/a.sock"),
-            ("unix:a.sock", "unix:a.sock"),
+            ("/srv/docs", "/srv/docs"),
+            ("unix:/run/a.sock", "unix:/run/a.sock"),
         ] {
             assert_eq!(Target::parse(given).unwrap().to_string(), expected);
         }
-        for given in ["", "unix:", "https://app", "app:80/blog", "tunnel://home"] {
+        for given in ["", "unix:", "./absent", "https://app", "app:80/blog", "tunnel://home"] {
             assert!(Target::parse(given).is_err(), "{given}");
         }
     }

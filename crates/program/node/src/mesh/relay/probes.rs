@@ -42,7 +42,10 @@ impl Relay {
             return Ok(self.connectors.rtt(tunnel));
         }
         if may_connect(&self.member(), &origin) {
-            return Ok(origins.rtt(&origin, tls).await);
+            return Ok(match origin.local() {
+                Some(site) => self.local_origins.contains_key(site).then_some(Duration::ZERO),
+                None => origins.rtt(&origin, tls).await,
+            });
         }
         let named = self.in_order(self.among(&origin.via), &origin.domain_name);
         let rtts = named.iter().take(ATTEMPTS_MAX).map(|node| self.links.rtt(node));

@@ -88,6 +88,10 @@ fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
     count(&format!("{at}.via"), origin.via.len(), VIA_MAX)?;
     if let Some(name) = origin.tunnel() {
         tunnel(at, origin, name)?;
+    } else if let Some(name) = origin.local() {
+        if name.parse::<crate::DistributionName>().is_err() || origin.http_port != 80 {
+            return misfit(format!("{at}.domain_name"), "expected local://SITE, without a port");
+        }
     } else if Host::parse(&origin.domain_name).is_err() || origin.domain_name.contains('*') {
         let name = &origin.domain_name;
         let problem = format!("\"{name}\" is no host name or address; the port has its own key");

@@ -1,4 +1,4 @@
-//! The traffic history, the request log and notifications, on nodes from `serve` and `invite`.
+//! Scripts that start their own nodes, with `serve` and `invite` and their defaults.
 
 use super::script::{self, Script};
 use crate::clients::with_all;
@@ -6,20 +6,30 @@ use crate::cluster::stage;
 
 #[test]
 fn history_has_the_totals_of_the_access_logs() {
-    run("history", &["goaccess"]);
+    run("month", "history", &["goaccess"]);
 }
 
 #[test]
 fn failed_requests_are_found_and_shown_in_the_console() {
-    run("search", &["chromium", "chromedriver", "openssl"]);
+    run("month", "search", &["chromium", "chromedriver", "openssl"]);
 }
 
 #[test]
 fn each_outage_is_one_message_and_one_recovery() {
-    run("notifications", &[]);
+    run("month", "notifications", &[]);
 }
 
-fn run(scenario: &str, programs: &[&str]) {
+#[test]
+fn folder_or_socket_is_the_origin_of_its_site_alone() {
+    run("folder", "visit", &[]);
+}
+
+#[test]
+fn tutorial_works_with_only_ipv6_and_a_new_ca_replaces_its_certificate() {
+    run("ipv6_tutorial", "visit", &["unshare", "nsenter", "ip", "pebble", "curl", "openssl"]);
+}
+
+fn run(name: &'static str, scenario: &str, programs: &[&str]) {
     with_all(&[programs, &[script::python().as_str()]].concat(), async || {
         let _turn = stage::turn_alone().await?;
         let home = tempfile::tempdir()?;
@@ -28,6 +38,6 @@ fn run(scenario: &str, programs: &[&str]) {
             script::root().join("target/axe-tools").display().to_string(),
             std::env::var("CONSOLE_SCREENSHOTS").unwrap_or_default(),
         ];
-        Script::start("month", scenario, &given, home.path())?.succeeds().await
+        Script::start(name, scenario, &given, home.path())?.succeeds().await
     });
 }

@@ -1,0 +1,64 @@
+"""A folder and a Unix socket as the origin of a mesh, directly and through a connector."""
+
+import atexit
+import re
+import signal
+import socketserver
+import subprocess
+import threading
+from pathlib import Path
+
+import kit
+from serve_kit import SHOAL, mesh
+
+
+class Application(socketserver.StreamRequestHandler):
+    def handle(self):
+        while self.rfile.readline().strip():
+            pass
+        self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 6\r\n\r\nsocket")
+
+
+def serves(node, target, text, **headers):
+    kit.until(text, lambda: node.get(target, **headers).text == text)
+
+
+def site(name, origin):
+    return f'[[site]]\nname = "{name}"\ndomains = ["{name}.example"]\norigin = "{origin}"'
+
+
+Path("dist").mkdir()
+Path("dist/index.html").write_text("first")
+Path("dist/.env").write_text("secret")
+first, second = mesh(2, "./dist")
+for number in range(20):
+    Path(f"dist/{number}.txt").write_text(f"file {number}")
+    assert kit.expect(second.get(f"/{number}.txt")).text == f"file {number}"
+serves(second, "/", "first")
+Path("dist/index.html").write_text("other")
+serves(second, "/", "other")
+assert kit.expect(second.get("/", Range="bytes=1-3"), 206).text == "the"
+kit.expect(second.get("/.env"), 404)
+
+for origin in ["local://site", "/etc", "./dist", "unix:/run/app.sock"]:
+    first.apply(site("other", origin), succeeds=False)
+first.apply(site("other", "local://other"))
+kit.expect(first.get("/", Host="other.example"), 502)
+assert "would publish" in first.run("serve", "--origin", ".", "--data-dir", "new", succeeds=False)
+
+first.apply(site("home", "tunnel://home"))
+token = re.search(r"tunnel run (\S+)", first.run("tunnel", "create", "home", "--site", "home"))[1]
+atexit.register(subprocess.Popen([SHOAL, "tunnel", "run", token, "--to", "./dist"]).kill)
+serves(second, "/", "other", Host="home.example")
+
+first.stop(signal.SIGTERM)
+first.start()
+Path("dist/new.txt").write_text("after a restart")
+serves(second, "/new.txt", "after a restart")
+
+server = socketserver.ThreadingUnixStreamServer("app.sock", Application)
+server.daemon_threads = True
+threading.Thread(target=server.serve_forever, daemon=True).start()
+first.stop(signal.SIGTERM)
+first.start("--origin", "unix:app.sock")
+serves(second, "/app", "socket")
