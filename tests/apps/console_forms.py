@@ -8,6 +8,7 @@ from pathlib import Path
 
 import kit
 import rules_kit
+from console_every_form import EveryForm
 from console_kit import Browser, Keys
 from scripted_origin import Reply
 
@@ -16,7 +17,7 @@ def script(received):
     rules_kit.log(received)
     if received.target == "/cart":
         return Reply(200, {"Cache-Control": "max-age=60", "Set-Cookie": "cart=1"}, b"cart")
-    return Reply(200, {}, b"hello")
+    return Reply(200, {}, received.target.encode())
 
 
 def serve(port):
@@ -30,10 +31,10 @@ class Viewer:
         self.port = int(https.split(":")[1])
         self.context = ssl.create_default_context(cafile=root)
 
-    def get(self, target, headers=None, source="127.0.0.1"):
+    def get(self, target, headers=None, source="127.0.0.1", host="shop.example"):
         plain = socket.create_connection(("127.0.0.1", self.port), source_address=(source, 0))
-        connection = http.client.HTTPConnection("shop.example")
-        connection.sock = self.context.wrap_socket(plain, server_hostname="shop.example")
+        connection = http.client.HTTPConnection(host)
+        connection.sock = self.context.wrap_socket(plain, server_hostname=host)
         connection.request("GET", target, headers=headers or {})
         return connection.getresponse()
 
@@ -109,7 +110,8 @@ def set_ttl(browser, viewer):
     browser.type("Path pattern", "/static/*")
     browser.type("TTL", "soon")
     browser.press("Set TTL…")
-    browser.sees('"soon" is not valid')
+    browser.sees('"soon" is not valid', within="[name=ttl] + .error")
+    browser.check("form-error")
     browser.type("TTL", "1d")
     review(browser, "Set TTL…", "ttl", "/static/*", "86400")
     kit.until("a hit", lambda: "; hit" in viewer.get("/static/a").getheader("Cache-Status"))
@@ -152,6 +154,8 @@ def visit(axe_tools, screenshots, admin, https, origin, directory, roots, root):
     add_rules(browser, viewer)
     set_ttl(browser, viewer)
     learn_why_not_cached(browser)
+    browser.go("/sites/shop/settings")
+    EveryForm(browser, viewer, origin).use_twice()
     complete_keys(browser)
     delete_site(browser)
     browser.driver.quit()

@@ -1,6 +1,7 @@
 // The small elements of all views.
 
 import { h } from "./dom.js";
+import { clearErrors, showAtField } from "./form-errors.js";
 import * as format from "./format.js";
 
 export const link = (href, ...text) => h("a", { href }, text);
@@ -54,6 +55,8 @@ export const meter = (value, max) =>
 export const field = (label, control, hint) =>
   h("label", { class: "field" }, h("span", label), control, hint && h("small", hint));
 
+export const fields = (...children) => h("div", { class: "fields" }, children);
+
 export const input = (attributes) =>
   h("input", {
     type: "text",
@@ -101,10 +104,12 @@ export function form(onsubmit, ...children) {
     if (element.ariaBusy) return;
     element.ariaBusy = "true";
     error.replaceChildren();
+    clearErrors(element);
     try {
       await onsubmit(Object.fromEntries(new FormData(element)), event.submitter?.value);
     } catch (failure) {
-      error.append(notice("bad", failure.message));
+      const general = showAtField(element, failure.message);
+      if (general) error.append(notice("bad", general));
     }
     element.ariaBusy = null;
   };

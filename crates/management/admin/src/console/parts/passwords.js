@@ -1,7 +1,8 @@
 // How the Password form changes a site. A request must pass every rule that it meets, so all users
 // of the same paths are in one rule.
 
-const isForAllHttp = ({ redirect, when }) => redirect && when?.scheme === "http" && !when.host;
+const isForAllHttp = ({ mode, redirect, when }) =>
+  !mode && redirect && when?.scheme === "http" && !when.host;
 
 /** Conditions as text, whatever their order, and whether one value is written as a list. */
 const conditions = ({ when = {} }) =>
@@ -34,9 +35,10 @@ export function requireHttps(site, rule, hosts) {
 /** Adds the users of `rule` to the site's rules for the same paths. Returns whether it has any. */
 export function addUsers(site, rule) {
   const same = (site.rules ?? []).filter(
-    (one) => one.basic_auth && one.mode !== "count" && conditions(one) === conditions(rule),
+    (one) => one.basic_auth && !one.mode && conditions(one) === conditions(rule),
   );
   for (const one of same) Object.assign(one.basic_auth.users, rule.basic_auth.users);
+  if (same.length > 0 && rule.name) same[0].name = rule.name;
   return same.length > 0;
 }
 

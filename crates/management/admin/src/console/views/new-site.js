@@ -1,6 +1,6 @@
 // Adds a site from its domains and its origin, after a check of both.
 
-import { get, send } from "../lib/api.js";
+import { get } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import {
@@ -10,17 +10,14 @@ import {
   heading,
   input,
   link,
-  notice,
   row,
   select,
   submit,
 } from "../lib/widgets.js";
+import { check } from "../parts/domains.js";
 import { authorityFields, withAuthority } from "../parts/https.js";
 import { settingsUrl } from "../parts/links.js";
 import { review } from "../parts/review.js";
-
-/** As many as one check takes. */
-const CHECKED_DOMAINS_MAX = 10;
 
 /** `shop` for `https://www.shop.example/`. */
 const nameFor = (domain) =>
@@ -28,19 +25,6 @@ const nameFor = (domain) =>
     .toLowerCase()
     .replace(/^(https?:\/\/)?(www\.|\*\.)?/, "")
     .split(/[^a-z0-9-]/)[0] || "site";
-
-async function check(page, domains, origin) {
-  if (!page.can("write", true))
-    return notice(
-      "info",
-      "The DNS and the origin are only checked for a token for the whole mesh.",
-    );
-  const request = { domains: domains.slice(0, CHECKED_DOMAINS_MAX), origin };
-  const found = await send("POST", "/v1/site-check", request);
-  return [...found.domains, found.origin].map(({ ok, message }) =>
-    notice(ok ? "good" : "warning", message),
-  );
-}
 
 export function newSite(page) {
   const presets = select({ name: "preset" }, { "": "Any other" });
@@ -69,12 +53,22 @@ export function newSite(page) {
     create,
     field(
       "Domains",
-      input({ name: "domains", required: true, placeholder: "shop.example www.shop.example" }),
+      input({
+        name: "domains",
+        "data-keys": "aliases",
+        required: true,
+        placeholder: "shop.example www.shop.example",
+      }),
       "The names that viewers type. Their DNS records must point to this mesh.",
     ),
     field(
       "Origin",
-      input({ name: "origin", required: true, placeholder: "localhost:3000" }),
+      input({
+        name: "origin",
+        "data-keys": "origins",
+        required: true,
+        placeholder: "localhost:3000",
+      }),
       "The web server that has the content, as the nodes reach it.",
     ),
     field("Application", presets, "A preset knows which pages and cookies are personal."),

@@ -2,44 +2,44 @@
 
 import { get, segments, send, withQuery } from "../lib/api.js";
 import { confirm } from "../lib/dialog.js";
-import { h, patch, replace } from "../lib/dom.js";
+import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
-import * as toml from "../lib/toml.js";
 import {
   button,
   card,
   columns,
   field,
+  fields,
   form,
   input,
   loading,
   muted,
   notice,
   row,
-  select,
   submit,
 } from "../lib/widgets.js";
+import { Domains } from "../parts/domains.js";
 import {
   authorityFields,
   certificateState,
   certificatesFor,
   withAuthority,
 } from "../parts/https.js";
-import { addUsers, redirectToHttps, removableUsers, requireHttps } from "../parts/passwords.js";
+import { redirectToHttps } from "../parts/passwords.js";
 import { differences, resourceHeading, resourcePath } from "../parts/resource.js";
 import { change } from "../parts/review.js";
-import { RULE_FORMS } from "../parts/rule-forms.js";
+import { Rules } from "../parts/rules.js";
+import { switches } from "../parts/switches.js";
 
 const POLL_SECONDS = 2;
-/** Longer lists are for the TOML editor. */
-const LISTED_MAX = 50;
 
-const fields = (...children) => h("div", { class: "fields" }, children);
 const literalLength = (rule) => (rule.path_pattern ?? "").replaceAll("*", "").length;
 const isTtl = (rule) => Object.keys(rule).sort().join() === "default_ttl_seconds,path_pattern";
 
 class Settings {
-  rules = h("div", loading());
+  domains = new Domains(this);
+  switches = h("div", { class: "stack" }, loading());
+  rules = new Rules(this);
   ttls = h("div");
   certificates = h("div");
   outcome = h("div", { class: "stack", role: "status" });
@@ -52,9 +52,11 @@ class Settings {
 
   async #load() {
     const [{ document: site }, all] = await Promise.all([get(this.path), get("/v1/certificates")]);
-    patch(this.rules, this.#list("rules", site.rules ?? [], "No rules yet."));
-    const ttls = (site.origin_responses ?? []).filter(isTtl);
-    patch(this.ttls, this.#list("origin_responses", ttls, "Only the origin's headers decide."));
+    this.site = site;
+    this.domains.show(site);
+    patch(this.switches, switches(this, site));
+    this.rules.show(site);
+    patch(this.ttls, ttlList(this, site));
     const own = certificatesFor(site.aliases, all.certificates);
     const retry = (one) =>
       one.last_error &&
@@ -74,32 +76,13 @@ class Settings {
     );
   }
 
-  /** The `items` of the site's list `key`, each of which can be removed. */
-  #list(key, items, none) {
-    if (items.length === 0) return muted(none);
-    const action = (label, shown, edit) => {
-      const find = (site) => {
-        const at = site[key]?.findIndex((one) => toml.value(one) === toml.value(shown));
-        if (at >= 0) edit(site[key], at);
-      };
-      const run = () => this.edit(find).catch((error) => this.page.report(error, key));
-      return button(label, run, "quiet");
+  /** A button for a change that needs no form. */
+  action(label, edit) {
+    const fail = ({ message }) => {
+      patch(this.outcome, notice("bad", message));
+      this.outcome.scrollIntoView({ block: "center" });
     };
-    const item = (one) =>
-      h(
-        "li",
-        h("code", toml.value(one).replace(/^{ |(, when = {})? }$/g, "")),
-        removableUsers(one)
-          .slice(0, LISTED_MAX)
-          .map((user) =>
-            action(`Remove ${user}…`, one, (list, at) => delete list[at].basic_auth.users[user]),
-          ),
-        action("Remove…", one, (list, at) => list.splice(at, 1)),
-      );
-    return [
-      h("ul", { class: "settings" }, items.slice(0, LISTED_MAX).map(item)),
-      items.length > LISTED_MAX && muted(`${items.length - LISTED_MAX} more are in Configuration.`),
-    ];
+    return button(label, () => this.edit(edit).catch(fail), "quiet");
   }
 
   /** Resolves to whether the change was written. */
@@ -112,52 +95,34 @@ class Settings {
   }
 }
 
-async function hostsWithCertificate(site) {
-  const { certificates } = await get("/v1/certificates");
-  const issued = certificates.filter((one) => one.expires);
-  // The list lacks the files of nodes, and what the token may not see.
-  const { domains } = await get(segments`/v1/distributions/${site.name}/https`);
-  return site.aliases.filter(
-    (alias) => domains.includes(alias) || certificatesFor([alias], issued).length > 0,
-  );
-}
+const withoutTtl = (site, pattern) =>
+  (site.origin_responses ?? []).filter((one) => !isTtl(one) || one.path_pattern !== pattern);
 
-function ruleCard(settings) {
-  const place = h("div");
-  const show = (kind) => {
-    const { about, isFirst, ...chosen } = RULE_FORMS[kind];
-    const add = async (values) => {
-      const rule = await chosen.rule(values);
-      const insert = async (site) => {
-        const others = site.rules ?? [];
-        // An allow rule only exempts from the rules after it.
-        const at = isFirst ? others.findIndex((one) => !one.allow && !one.block) : -1;
-        if (!rule.basic_auth || !addUsers(site, rule))
-          site.rules = others.toSpliced(at < 0 ? others.length : at, 0, rule);
-        if (values.https === "always") redirectToHttps(site);
-        else if (rule.basic_auth) requireHttps(site, rule, await hostsWithCertificate(site));
-      };
-      if (await settings.edit(insert)) show(kind);
-    };
-    replace(place, form(add, fields(chosen.fields()), muted(about), row(submit("Add rule…"))));
-  };
-  show("redirect");
-  const kinds = Object.fromEntries(Object.entries(RULE_FORMS).map(([kind, it]) => [kind, it.name]));
-  const kind = select({ onchange: ({ target }) => show(target.value) }, kinds);
-  return card(
-    ["Rules", muted("in their order")],
-    settings.rules,
-    fields(field("New rule", kind)),
-    place,
-  );
+function ttlList(settings, shown) {
+  const item = ({ path_pattern: pattern, default_ttl_seconds: seconds }) =>
+    h(
+      "li",
+      h("span", `Cache ${pattern} for ${format.duration(seconds)}.`),
+      settings.action("Remove…", (site) =>
+        Object.assign(site, { origin_responses: withoutTtl(site, pattern) }),
+      ),
+    );
+  const policy = shown.default_cache_behavior.cache_policy;
+  const general =
+    typeof policy === "string"
+      ? `that of the policy ${policy}`
+      : policy?.default_ttl_seconds > 0 && format.duration(policy.default_ttl_seconds);
+  return [
+    h("ul", { class: "settings" }, (shown.origin_responses ?? []).filter(isTtl).map(item)),
+    muted(general ? `The site's default TTL is ${general}.` : "The site has no default TTL."),
+  ];
 }
 
 function ttlCard(settings) {
   const add = ({ path, ttl }) =>
     settings.edit((site) => {
       const rule = { path_pattern: path.trim(), default_ttl_seconds: ttl.trim() };
-      const isSame = (one) => isTtl(one) && one.path_pattern === rule.path_pattern;
-      const others = (site.origin_responses ?? []).filter((one) => !isSame(one));
+      const others = withoutTtl(site, rule.path_pattern);
       // The first match wins, so a longer pattern goes before a shorter one.
       const at = others.findIndex((one) => isTtl(one) && literalLength(one) < literalLength(rule));
       site.origin_responses = others.toSpliced(at < 0 ? others.length : at, 0, rule);
@@ -168,8 +133,24 @@ function ttlCard(settings) {
     form(
       add,
       fields(
-        field("Path pattern", input({ name: "path", required: true, placeholder: "/static/*" })),
-        field("TTL", input({ name: "ttl", required: true, placeholder: "10m, 1h or 7d" })),
+        field(
+          "Path pattern",
+          input({
+            name: "path",
+            "data-keys": "path_pattern",
+            required: true,
+            placeholder: "/static/*",
+          }),
+        ),
+        field(
+          "TTL",
+          input({
+            name: "ttl",
+            "data-keys": "default_ttl_seconds",
+            required: true,
+            placeholder: "10m, 1h or 7d",
+          }),
+        ),
       ),
       muted("For responses without a lifetime of their own. Private ones are never cached."),
       row(submit("Set TTL…")),
@@ -188,13 +169,18 @@ function httpsCard(settings) {
     const old = certificates.find((one) => one.name === name);
     const count = chain.split("BEGIN CERTIFICATE").length - 1;
     const removed = old ? `removed the one for ${format.names(old.hosts)}; ` : "";
-    await confirm({
+    const isImported = await confirm({
       title: `Import the certificate ${name}?`,
       body: differences([`certificate ${name}: ${removed}added a chain of ${count}, with its key`]),
       action: "Import",
       run: () => send("PUT", segments`/v1/certificates/${name}`, { chain, key }),
     });
     settings.refresh();
+    const stored = (await get("/v1/certificates")).certificates.find((one) => one.name === name);
+    if (isImported && stored && certificatesFor(settings.site.aliases, [stored]).length === 0)
+      throw new Error(
+        `chain: imported, but it is for ${format.names(stored.hosts)}, and so for no domain of this site.`,
+      );
   };
   const pem = (name) => h("textarea", { name, rows: 3, required: true, spellcheck: "false" });
   return card(
@@ -252,7 +238,8 @@ export function settings(page) {
   return [
     resourceHeading(page, "distribution", state.name),
     state.outcome,
-    ruleCard(state),
+    columns(state.domains.element, card("Switches", state.switches)),
+    state.rules.element,
     columns(ttlCard(state), httpsCard(state)),
     deleteCard(state),
   ];

@@ -1,0 +1,58 @@
+// Switches for what many sites need. Each is an ordinary rule or setting, which can be changed.
+
+import { h } from "../lib/dom.js";
+import { muted } from "../lib/widgets.js";
+import { insert } from "./rules.js";
+
+/** Crawlers that collect for models or their search, as they name themselves in `User-Agent`. */
+const AI_CRAWLERS = `GPTBot OAI-SearchBot ClaudeBot Claude-SearchBot anthropic-ai CCBot Bytespider
+  TikTokSpider Amazonbot meta-externalagent FacebookBot PerplexityBot cohere-ai
+  cohere-training-data-crawler Google-CloudVertexBot AI2Bot Diffbot ImagesiftBot img2dataset omgili
+  Webzio-Extended PanguBot Timpibot YouBot DuckAssistBot FirecrawlAgent`.split(/\s+/);
+
+/** A rule that is switched off stays, so that it keeps what the user has changed in it. */
+function ruleSwitch(rule) {
+  const find = (site) => site.rules?.find((one) => one.name === rule.name);
+  return {
+    isOn: (site) => Boolean(find(site)) && !find(site).mode,
+    set(site, isOn) {
+      if (find(site)) find(site).mode = isOn ? undefined : "off";
+      else if (isOn) insert(site, rule, true);
+    },
+  };
+}
+
+const SWITCHES = {
+  Maintenance: {
+    about: "Viewers get 503. Change its rule for another text, or to let your own address in.",
+    ...ruleSwitch({
+      name: "maintenance",
+      respond: { status: 503, body: "This site is down for maintenance. Please try again soon." },
+    }),
+  },
+  "Access logs": {
+    about: "Each edge writes a line for each request, to its log directory or standard output.",
+    isOn: ({ logging }) => Boolean(logging) && logging.enabled !== false,
+    set(site, enabled) {
+      site.logging = { ...site.logging, enabled };
+    },
+  },
+  "Block AI crawlers": {
+    about: "Those that name themselves get 403. Search engines are not affected.",
+    ...ruleSwitch({
+      name: "ai-crawlers",
+      when: {
+        header: { "user-agent": AI_CRAWLERS.map((name) => `*${name}*`) },
+        not: { path: "/robots.txt" },
+      },
+      block: true,
+    }),
+  },
+};
+
+export const switches = (settings, shown) =>
+  Object.entries(SWITCHES).map(([name, { about, isOn, set }]) => {
+    const control = settings.action(name, (site) => set(site, !isOn(shown)));
+    Object.assign(control, { role: "switch", className: "switch", ariaChecked: isOn(shown) });
+    return h("div", control, muted(about));
+  });
