@@ -48,6 +48,9 @@ fn certificate_that_cannot_be_ordered_is_no_success() {
 
         let (code, said) = apply(&node, "https = true", "").await?;
         ensure!(code == 2 && said.contains("no certificate for shop.example: "), "{said}");
+        let (code, said) = apply(&node, "https = true", "").await?;
+        ensure!(code == 0, "a domain that is not new fails the apply: {said}");
+        apply(&node, "", "").await?;
         let (code, said) = apply(&node, "https = true", "--json").await?;
         ensure!(code == 2 && said.contains(r#""code":"partly-applied""#), "{said}");
 

@@ -97,7 +97,7 @@ pub const COUNTRIES_LINES_MAX: usize = 2_000_000;
 pub const DISTRIBUTIONS_MAX: usize = 10_000;
 /// Named policies of each kind in a mesh.
 pub const POLICIES_MAX: usize = 1_000;
-/// Alternate domain names of one distribution (CloudFront's quota).
+/// Alternate domain names of one distribution.
 pub const ALIASES_MAX: usize = 1_000;
 /// Cache behaviors of one distribution beside the default one (CloudFront's quota).
 pub const BEHAVIORS_MAX: usize = 75;

@@ -154,9 +154,9 @@ pub(crate) fn judge(
 
 /// The scheme, name and port of `origin`.
 pub(crate) fn server(origin: &Origin, has_tls: bool) -> String {
-    match origin.tunnel() {
-        Some(_) => origin.server(),
-        None => format!("{}://{}", if has_tls { "https" } else { "http" }, origin.server()),
+    match origin.has_address() {
+        false => origin.server(),
+        true => format!("{}://{}", if has_tls { "https" } else { "http" }, origin.server()),
     }
 }
 

@@ -1,14 +1,13 @@
 //! Asks the authority when certificates should be renewed (ARI, RFC 9773), and writes that into the
-//! log. The first living edge, by name, does this for all of them. If two do, that does no harm.
+//! log. One edge at a time does this for all of them. If two do, that does no harm.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use control::State;
 use control::acme::Change;
 use control::orders::next;
-use follow::Follow;
 use instant_acme::{CertificateIdentifier, Error, RenewalInfo};
 use model::{Certificate, Host, Tier};
 use rustls::pki_types::CertificateDer;
@@ -36,8 +35,7 @@ pub async fn keep_asking(client: &Client) {
     let mut asked = Asked::new();
     loop {
         sleep(LOOK).await;
-        if !is_first_edge(&client.follow) {
-            asked.clear();
+        if !is_on_duty(client) {
             continue;
         }
         let state = Arc::clone(&client.follow.replica.state());
@@ -69,11 +67,18 @@ pub async fn keep_asking(client: &Client) {
     }
 }
 
-/// Whether this edge deals with what one edge does for all.
-pub(crate) fn is_first_edge(node: &Follow) -> bool {
+/// Whether this edge does what one does for all. Those that can read the account's key take turns by
+/// the hour, since one may not reach the CA.
+pub(crate) fn is_on_duty(client: &Client) -> bool {
+    let node = &client.follow;
     let peers = node.members.peers();
+    let state = node.replica.state();
     let edges = peers.iter().filter(|peer| peer.alive && peer.tiers.contains(Tier::Edge));
-    edges.map(|peer| &peer.name).min() == Some(&node.name)
+    let able = BTreeSet::from_iter(
+        edges.map(|peer| &peer.name).filter(|name| state.vault().key_for(name).is_some()),
+    );
+    let turn = (client.safe.date() / 3_600) as usize % able.len().max(1);
+    able.into_iter().nth(turn) == Some(&node.name)
 }
 
 /// Asks about one certificate. Returns when the authority wants to be asked again.

@@ -1,5 +1,6 @@
 //! Replaces certificates after a change of the CA, and an order that an operator has given up on.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,13 +20,19 @@ const POLL: Duration = Duration::from_millis(250);
 const AT_ONCE: u64 = 1;
 
 /// Has the certificates of an earlier directory renewed. They are served until then.
-pub async fn follow_directory(client: &Client) {
-    let mut known = None;
+/// The file `record` has the directory for which that was last done.
+pub async fn follow_directory(client: &Client, record: &Path) {
+    let mut known = tokio::fs::read_to_string(record).await.ok().filter(|it| !it.is_empty());
     loop {
         let present =
             client.follow.replica.state().acme().authority().map(|it| it.directory.clone());
         if present.is_some() && present != known && (known.is_none() || plan_renewals(client).await)
         {
+            if let Err(error) =
+                tokio::fs::write(record, present.as_deref().unwrap_or_default()).await
+            {
+                tracing::warn!(%error, "cannot write {}", record.display());
+            }
             known = present;
         }
         sleep(POLL).await;

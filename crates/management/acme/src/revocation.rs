@@ -1,5 +1,5 @@
 //! Has certificates revoked whose private keys somebody may know, because an edge was revoked that
-//! could read them (RFC 8555 §7.6). The first living edge does this, when all edges serve the
+//! could read them (RFC 8555 §7.6). One edge does this, when all edges serve the
 //! certificates that were ordered in their place.
 
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::Client;
 use crate::account::account;
 use crate::error::OrderError;
 use crate::prove::applied_everywhere;
-use crate::renewal::is_first_edge;
+use crate::renewal::is_on_duty;
 
 /// The pause between two looks for certificates to revoke.
 const LOOK: Duration = Duration::from_secs(5);
@@ -30,7 +30,7 @@ pub async fn keep_revoking(client: &Client) {
         sleep(pause).await;
         pause = LOOK;
         let state = Arc::clone(&client.follow.replica.state());
-        if next::revocable(&state).next().is_none() || !is_first_edge(&client.follow) {
+        if next::revocable(&state).next().is_none() || !is_on_duty(client) {
             continue;
         }
         if let Err(error) = revoke_all(client, &state).await {

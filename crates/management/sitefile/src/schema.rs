@@ -107,8 +107,12 @@ impl Schema {
         match value.get_mut() {
             DeValue::Table(table) => self.visit_table(node, path, table, visitor),
             DeValue::Array(list) => {
-                let tables = list.iter_mut().enumerate().filter(|(_, it)| it.get_ref().is_table());
-                for (at, item) in tables {
+                let has_words = self.tables(&node["items"]).iter().any(|it| it["enum"].is_array());
+                let items = list
+                    .iter_mut()
+                    .enumerate()
+                    .filter(|(_, it)| has_words || it.get_ref().is_table());
+                for (at, item) in items {
                     let length = path.len();
                     path.push_str(&format!("[{at}]"));
                     self.visit(&node["items"], path, item, visitor);

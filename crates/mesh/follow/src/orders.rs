@@ -73,10 +73,9 @@ pub async fn order_certificates(node: &Follow, client: &dyn AcmeClient) {
 /// it tries, so that operators get the error.
 async fn is_needed(node: &Follow, client: &dyn AcmeClient) -> bool {
     let before = node.replica.state().vault().version();
-    if client.reaches_authority().await {
-        return true;
+    if !client.reaches_authority().await {
+        node.host.sleep(PATIENCE).await;
     }
-    node.host.sleep(PATIENCE).await;
     node.replica.state().vault().version() == before
 }
 

@@ -185,7 +185,10 @@ impl Config {
             join_secret_file: flags.join_secret_file.or(file.join_secret_file),
             capacity,
             listen: public(flags.listen.or(file.mesh.listen).unwrap_or((ANY, 7400).into())),
-            advertise: flags.advertise.or(file.mesh.advertise),
+            advertise: flags
+                .advertise
+                .or(file.mesh.advertise)
+                .map(|it| it.preferring_ipv4(families::is_dual_stack(&data_dir))),
             http: public(flags.http.or(file.http.listen).unwrap_or((ANY, 8080).into())),
             https: flags.https.or(file.https.listen).map(public),
             https_public_port: file.https.public_port,

@@ -33,7 +33,7 @@ use crate::services::Services;
 use crate::system::systemd;
 
 /// Runs a node until it is told to stop.
-pub fn run(config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
+pub fn run(mut config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
     Box::pin(async move {
         let mut signals = Signals::install()?;
         tokio::select! {
@@ -45,6 +45,12 @@ pub fn run(config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
         let access = admin::Access::at(config.admin.listen, files.admin_token.clone())?;
         let reset_key = load_credentials(&config)?.derive_secret("stateless resets");
         let (ports, sockets) = Ports::open(&config, access, &reset_key).await?;
+        // A socket from systemd may have both families, whatever the file says.
+        config.http = ports.viewers.http();
+        config.https = ports.viewers.https().or(config.https);
+        if let (Some(dns), Some(server)) = (&mut config.dns, &ports.name_server) {
+            dns.listen = server.address();
+        }
         let sockets = Arc::new(Mutex::new(sockets));
         let ended = match start(Arc::new(config), files, ports, sockets.clone()).await {
             Ok(running) => running.until_stopped(signals).await,

@@ -104,6 +104,10 @@ impl Session {
     }
 
     async fn check_origin(&self, origin: &Origin, hosts: &[Host]) -> CheckResult {
+        if origin.local().is_some() {
+            let message = format!("{} is not checked: only its site reaches it.", origin.server());
+            return CheckResult { ok: true, message };
+        }
         let named = hosts.iter().find(|host| !host.as_str().contains('*')).cloned();
         let asked = named.or_else(|| origin.own_host()).map(Authority::from);
         let status = match asked {

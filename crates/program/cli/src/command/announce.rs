@@ -4,7 +4,7 @@
 //! It is a process of its own, since a node needs no rights to change the network. The addresses
 //! stand on two devices, whose names tell BIRD how to announce them.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -76,11 +76,8 @@ async fn create(name: &str) -> Result<Device, NetlinkError> {
 
 /// Where this machine reaches the edge.
 fn door(listen: SocketAddr) -> SocketAddr {
-    let ip = match listen.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
+    // `[::]` takes IPv4 too, and `::1` may be switched off.
+    let ip = if listen.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { listen.ip() };
     SocketAddr::new(ip, listen.port())
 }
 

@@ -112,9 +112,11 @@ A second node on the same machine needs ports and a directory of its own:
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     arguments.origin.as_deref().map(site::read).transpose()?;
     if let Some(local) = arguments.origin.as_deref().and_then(LocalOrigin::parse) {
-        let is_new = setup::known(&arguments.data_dir)?.is_none();
+        // A node must start again while a build replaces its folder.
+        let is_saved = node_file::read(&arguments.data_dir)
+            .is_ok_and(|text| text.contains(&toml::Value::from(local.to_string()).to_string()));
         ensure!(
-            !is_new || !local.is_missing(),
+            is_saved || !local.is_missing(),
             "--origin: there is no folder {local}; a socket is written unix:PATH"
         );
         local
@@ -131,7 +133,8 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         if !arguments.domains.is_empty() && last.application.domains.is_empty() {
             domains::imply(&mut given, &data_dir)?;
         }
-        flags::save(given, &data_dir)
+        let drops_folder = arguments.origin.is_some() && given.local_origin.is_none();
+        flags::save(given, drops_folder, &data_dir)
     };
     let saved = save().or_else(|error| last.restore(&data_dir).and(Err(error)))?;
     let mut is_ready = false;

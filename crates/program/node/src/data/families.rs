@@ -16,7 +16,7 @@ const MARK: &str = "dual-stack";
 pub fn resolve(address: SocketAddr, data_dir: &Path) -> SocketAddr {
     let has_ipv6 = || UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok();
     match address.ip() {
-        ANY if (is_new(data_dir) || data_dir.join(MARK).exists()) && has_ipv6() => {
+        ANY if is_dual_stack(data_dir) && has_ipv6() => {
             (Ipv6Addr::UNSPECIFIED, address.port()).into()
         }
         ANY => (Ipv4Addr::UNSPECIFIED, address.port()).into(),
@@ -29,6 +29,6 @@ pub(crate) fn record(data_dir: &Path) -> anyhow::Result<()> {
     directory::write(data_dir, MARK, "Ports without an address are open for IPv4 and IPv6.\n")
 }
 
-fn is_new(data_dir: &Path) -> bool {
-    matches!(directory::read(data_dir), Ok(None))
+pub(crate) fn is_dual_stack(data_dir: &Path) -> bool {
+    data_dir.join(MARK).exists() || matches!(directory::read(data_dir), Ok(None))
 }

@@ -85,7 +85,10 @@ pub(crate) fn start(
     if services.vault.is_for_edge() {
         endless(vault::keep(services.vault.clone()).boxed());
         let hook = config.dns_hook.clone();
-        endless(orders::keep(follow.clone(), services.vault.clone(), hook).boxed());
+        endless(
+            orders::keep(follow.clone(), services.vault.clone(), hook, config.data_dir.clone())
+                .boxed(),
+        );
     }
     endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
     if me.tiers.contains(Tier::Edge) {

@@ -36,13 +36,18 @@ impl Safe for Desk {
 }
 
 /// Orders, renews and revokes certificates, for as long as the node runs.
-pub(crate) async fn keep(follow: Arc<Follow>, vault: Arc<Vault>, dns_hook: Option<PathBuf>) {
+pub(crate) async fn keep(
+    follow: Arc<Follow>,
+    vault: Arc<Vault>,
+    dns_hook: Option<PathBuf>,
+    data_dir: PathBuf,
+) {
     let client = Client::new(follow.clone(), Arc::new(Desk(vault)), dns_hook);
     let orders = follow::order_certificates(&follow, &client);
     join4(
         orders,
         renewal::keep_asking(&client),
-        replacement::follow_directory(&client),
+        replacement::follow_directory(&client, &data_dir.join("acme-directory")),
         revocation::keep_revoking(&client),
     )
     .await;

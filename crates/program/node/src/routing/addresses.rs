@@ -1,6 +1,6 @@
 //! The addresses of this node that name servers hand out.
 
-use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::net::{IpAddr, Ipv6Addr, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub(crate) fn warn(
         for address in all {
             if !open.contains(&address) {
                 tracing::warn!(
-                    "DNS answers leave out {address}, since this edge listens only on IPv4: listen \
+                    "DNS answers leave out {address}, since this edge does not listen there: listen \
                      on [::], or change http.advertise"
                 );
             } else if !is_chosen && !is_public(address) {
@@ -65,8 +65,9 @@ fn advertised(config: &Config, me: &Member, listen: IpAddr) -> Vec<IpAddr> {
     }
 }
 
-/// An address of another machine may be that of a load balancer.
+/// Another machine's address may be a load balancer's, and a port on loopback has a proxy.
 fn is_closed(address: IpAddr, listen: IpAddr) -> bool {
     let is_own = || UdpSocket::bind((address, 0)).is_ok();
-    address.is_ipv6() && listen == Ipv4Addr::UNSPECIFIED && is_own()
+    let may_have_both = listen == Ipv6Addr::UNSPECIFIED || listen.is_loopback();
+    !may_have_both && address.is_ipv4() != listen.is_ipv4() && is_own()
 }

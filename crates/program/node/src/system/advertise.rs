@@ -21,7 +21,11 @@ const REFRESH: Duration = Duration::from_secs(10);
 /// `HOST:PORT`, where the host is an IP address or a DNS name.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Advertise(String);
+pub struct Advertise {
+    text: String,
+    /// Whether a node that listens on both families takes the IPv4 address, which more peers reach.
+    prefers_ipv4: bool,
+}
 
 /// Text that is not `HOST:PORT`.
 #[derive(Debug, thiserror::Error)]
@@ -37,7 +41,9 @@ impl FromStr for Advertise {
             has_letter && host.chars().all(is_allowed) && port.parse::<u16>().is_ok()
         });
         let is_valid = is_name || given.parse::<SocketAddr>().is_ok();
-        is_valid.then(|| Advertise(given.to_owned())).ok_or(NotHostAndPort)
+        is_valid
+            .then(|| Advertise { text: given.to_owned(), prefers_ipv4: false })
+            .ok_or(NotHostAndPort)
     }
 }
 
@@ -50,14 +56,18 @@ impl TryFrom<String> for Advertise {
 
 impl fmt::Display for Advertise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.text)
     }
 }
 
 impl Advertise {
+    pub(crate) fn preferring_ipv4(self, prefers_ipv4: bool) -> Advertise {
+        Advertise { prefers_ipv4, ..self }
+    }
+
     /// The address for a node that listens on `listen`.
     pub async fn resolve(&self, listen: SocketAddr) -> anyhow::Result<SocketAddr> {
-        if let Ok(address) = self.0.parse() {
+        if let Ok(address) = self.text.parse() {
             return Ok(address);
         }
         for attempt in 0..ATTEMPTS {
@@ -74,7 +84,7 @@ impl Advertise {
 
     /// Asks for a restart once the name has addresses, but no longer `address`.
     pub(crate) async fn watch(self, listen: SocketAddr, address: SocketAddr) -> anyhow::Result<()> {
-        while self.0.parse::<SocketAddr>().is_err() {
+        while self.text.parse::<SocketAddr>().is_err() {
             tokio::time::sleep(REFRESH).await;
             let found = self.look_up(listen).await;
             if let Some(new) = found.first().filter(|_| !found.contains(&address)) {
@@ -85,13 +95,13 @@ impl Advertise {
         Ok(())
     }
 
-    /// The addresses that `listen` can have, those of its own family first. If it has both, that is
-    /// IPv4, which more peers reach.
+    /// The addresses that `listen` can have, those of its own family first.
     async fn look_up(&self, listen: SocketAddr) -> Vec<SocketAddr> {
-        let found = tokio::net::lookup_host(&self.0).await.into_iter().flatten();
+        let found = tokio::net::lookup_host(&self.text).await.into_iter().flatten();
         let mut found: Vec<_> = found.filter(|one| one.is_ipv4() || listen.is_ipv6()).collect();
         found.sort_by_key(|one| {
-            one.is_ipv6() != (listen.is_ipv6() && !listen.ip().is_unspecified())
+            one.is_ipv6()
+                != (listen.is_ipv6() && !(self.prefers_ipv4 && listen.ip().is_unspecified()))
         });
         found
     }
@@ -113,7 +123,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_node_restarts_when_its_name_has_another_address() {
-        let (name, listen) = (Advertise("localhost:9".into()), ([0, 0, 0, 0], 9).into());
+        let (name, listen) =
+            ("localhost:9".parse::<Advertise>().unwrap(), ([0, 0, 0, 0], 9).into());
         assert_eq!(name.resolve(listen).await.unwrap(), ([127, 0, 0, 1], 9).into());
         let ended = name.watch(listen, ([127, 0, 0, 2], 9).into()).await;
         assert!(ended.unwrap_err().is::<Restart>());

@@ -18,11 +18,9 @@ export async function check(page, domains, origin) {
     );
   const request = { domains: domains.slice(0, CHECKED_DOMAINS_MAX), origin };
   const found = await send("POST", "/v1/site-check", request);
-  // Only its own site reaches a folder or a tunnel.
-  const results = /^(local|tunnel):\/\//.test(origin)
-    ? found.domains
-    : [...found.domains, found.origin];
-  return results.map(({ ok, message }) => notice(ok ? "good" : "warning", message));
+  return [...found.domains, found.origin].map(({ ok, message }) =>
+    notice(ok ? "good" : "warning", message),
+  );
 }
 
 function urlOf({ domain_name: name, protocol_policy, http_port, https_port, origin_path }) {

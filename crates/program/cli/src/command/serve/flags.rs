@@ -28,7 +28,8 @@ pub(super) struct Saved {
 }
 
 /// Saves the settings in `given`, whose `config` is the file in `data_dir`, if they are valid.
-pub(super) fn save(given: Arguments, data_dir: &Path) -> anyhow::Result<Saved> {
+/// `drops_folder` removes the folder or socket of an earlier `--origin`.
+pub(super) fn save(given: Arguments, drops_folder: bool, data_dir: &Path) -> anyhow::Result<Saved> {
     let file = node_file::path(data_dir);
     let place = file.display().to_string();
     let before = node_file::read(data_dir)?;
@@ -50,6 +51,14 @@ pub(super) fn save(given: Arguments, data_dir: &Path) -> anyhow::Result<Saved> {
             (_, false) => node_file::set(&mut document, key, value).context(place.clone())?,
         }
         flags.insert(flag.to_owned(), text);
+    }
+    if drops_folder
+        && let Some(table) = document.get_mut("local_origins").and_then(|it| it.as_table_like_mut())
+    {
+        table.remove(super::site::NAME);
+        if table.is_empty() {
+            document.remove("local_origins");
+        }
     }
     let after = document.to_string();
     let mut saved = Saved { arguments: without_settings(&given), edit: None };
