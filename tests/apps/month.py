@@ -1,4 +1,4 @@
-"""What an operator needs in the first month: see month.rs."""
+"""What an operator needs in the first month: see serve_nodes.rs."""
 
 import base64
 import csv
@@ -236,7 +236,7 @@ def notifications():
         second.run("audit"),
     ]
     assert "SECRET" not in "".join(shown)
-    assert first.json("get", "notifications")["resources"][0]["version"] == 1
+    assert "unchanged" in shown[1], shown
     third.run("test", "notification", "ops")
     assert messages == ["test"]
 

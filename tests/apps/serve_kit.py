@@ -26,7 +26,7 @@ class Node:
         }
         self.http = ports["http"]
         self.admin = ports["admin-listen"]
-        self.start(*flags, "--disk-gib=0", *(f"--{flag}={at}" for flag, at in ports.items()))
+        self.start(*flags, *(f"--{flag}={at}" for flag, at in ports.items()))
 
     def start(self, *flags):
         self.process = subprocess.Popen([SHOAL, "serve", "--data-dir", self.data, *flags])
@@ -39,7 +39,7 @@ class Node:
         self.process.wait()
 
     def run(self, *words, token=None, succeeds=True):
-        variables = {"SHOAL_ADMIN": self.admin} | ({"SHOAL_TOKEN": token} if token else {})
+        variables = {"SHOAL_ADMIN": self.admin} | ({"SHOAL_ADMIN_TOKEN": token} if token else {})
         done = subprocess.run(
             [SHOAL, *words], env=os.environ | variables, text=True, capture_output=True, check=False
         )

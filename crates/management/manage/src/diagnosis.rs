@@ -302,7 +302,7 @@ fn slower() -> impl FnMut(&Period) -> bool {
     }
 }
 
-fn is_many(some: u64, counts: &Counts) -> bool {
+pub(crate) fn is_many(some: u64, counts: &Counts) -> bool {
     counts.requests >= REQUESTS_MIN && some * ONE_IN > counts.requests
 }
 

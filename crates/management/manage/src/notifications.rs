@@ -18,7 +18,7 @@ use wire::incidents::{Deliver, DeliveryError, INCIDENTS_PROTOCOL, Message, SyncI
 
 use crate::error::Error;
 use crate::session::{Manager, Session};
-use crate::view::{NotificationTest, TrafficQuery};
+use crate::view::{NotificationTest, Traffic, TrafficQuery};
 use incidents::{Incidents, Tracker};
 
 const ROUND: Duration = Duration::from_secs(10);
@@ -103,6 +103,25 @@ impl Session {
             .collect()
     }
 
+    /// Whether `traffic` would have the problem `id` if it lasted. A node must answer for that, and an
+    /// origin must be asked.
+    fn would_show(&self, id: &str, traffic: &Traffic) -> bool {
+        match Vec::from_iter(id.splitn(3, '/'))[..] {
+            ["history" | "log", node] => !traffic.silent.iter().any(|it| it == node),
+            ["origin", name, origin] => {
+                let state = self.state();
+                let site = state.distributions().find(|site| site.name.as_str() == name);
+                let origin = site.and_then(|site| site.origin_called(origin));
+                origin.is_none_or(|it| it.health_check.is_some())
+                    || traffic
+                        .distributions
+                        .iter()
+                        .any(|it| it.name == name && it.requests > it.hits + it.errors)
+            }
+            _ => true,
+        }
+    }
+
     /// The live nodes that can send, the sender first.
     fn senders(&self) -> Vec<NodeName> {
         let able = self
@@ -130,12 +149,21 @@ impl Session {
 impl Sender {
     async fn run_round(&mut self, session: &Session, all: &[Notification], nodes: &[NodeName]) {
         self.sync(session, nodes).await;
-        let query = TrafficQuery { minutes: 1, by: Rank::Errors, distribution: None };
+        // A restart forgets which tokens were used.
+        let tokens =
+            self.tracker.incidents.open().filter_map(|id| id.strip_prefix("expiry/token/"));
+        session.observed().used_tokens.extend(tokens.map(str::to_owned));
+        let query = TrafficQuery { minutes: 2, by: Rank::Errors, distribution: None };
         let Ok(traffic) = session.traffic(query).boxed().await else { return };
         let now = session.process.date().as_secs();
         let receivers =
             Vec::from_iter(all.iter().filter(|it| it.url.is_some()).map(|it| it.name.as_str()));
-        self.tracker.observe(&traffic.troubles, &receivers, now);
+        self.tracker.observe(
+            &traffic.troubles,
+            |id| session.would_show(id, &traffic),
+            &receivers,
+            now,
+        );
 
         self.attempts.retain(|_, attempts| all.contains(&attempts.to));
         let mut deliveries = Vec::new();
@@ -171,7 +199,9 @@ impl Sender {
 
     /// Exchanges the incidents with all nodes, if either have changed.
     async fn sync(&mut self, session: &Session, nodes: &[NodeName]) {
-        let shared = self.tracker.incidents.delivered();
+        let all = &self.tracker.incidents;
+        let shared =
+            if session.log.leased_state().is_some() { all.clone() } else { all.delivered() };
         if self.synced.0 == shared && self.synced.1 == nodes {
             return;
         }

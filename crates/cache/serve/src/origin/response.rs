@@ -5,7 +5,7 @@
 //! needs I/O, so a prediction runs the first two steps and leaves out the third.
 
 use http::{HeaderMap, Method, StatusCode};
-use model::fields::stored;
+use model::fields::{REQUEST_ID, stored};
 use model::{Authority, Origin};
 use policy::location::Hop;
 use policy::{Behalf, origin_response};
@@ -57,6 +57,8 @@ impl<'a> Changes<'a> {
             resolved.origin_rules().add_tags(status, headers);
         }
         stored::remove_internal(headers);
+        // An echo of it would reach the viewers of other requests.
+        headers.remove(&REQUEST_ID);
         if behavior.esi {
             policy::esi::mark(behavior, status, headers);
         }

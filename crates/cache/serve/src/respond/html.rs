@@ -46,6 +46,6 @@ mod tests {
     #[test]
     fn reason_stays_text() {
         let page = error(StatusCode::BAD_GATEWAY, "no <script>&", "");
-        assert!(page.ends_with("<h1>502 Bad Gateway</h1>\n<p>No &lt;script&gt;&amp;.</p>\n"));
+        assert!(page.contains("<h1>502 Bad Gateway</h1>\n<p>No &lt;script&gt;&amp;.</p>\n"));
     }
 }

@@ -39,6 +39,8 @@ struct Sightings {
     first: u64,
     last: u64,
     count: u32,
+    /// Whether a later round would have seen it.
+    is_gone: bool,
 }
 
 impl Incidents {
@@ -72,6 +74,11 @@ impl Incidents {
         let mut told = self.clone();
         told.0.retain(|_, it| it.delivered.values().any(Option::is_some));
         told
+    }
+
+    /// The ids of those that have not ended.
+    pub(super) fn open(&self) -> impl Iterator<Item = &str> {
+        self.0.values().filter(|it| it.ended.is_none()).map(|it| it.id.as_str())
     }
 
     /// What the notification `name` is to be told next. One problem's messages stay in order.
@@ -111,12 +118,25 @@ impl Incidents {
 
 impl Tracker {
     /// Takes the `problems` of one round. `receivers` are to hear of all that have not ended.
-    pub(super) fn observe(&mut self, problems: &[Trouble], receivers: &[&str], now: u64) {
-        let new = || Sightings { first: now, last: now, count: 0 };
+    /// One only ends after a round in which it `is_visible`, and missing.
+    pub(super) fn observe(
+        &mut self,
+        problems: &[Trouble],
+        is_visible: impl Fn(&str) -> bool,
+        receivers: &[&str],
+        now: u64,
+    ) {
+        for (_, seen) in self.sightings.iter_mut().filter(|(id, it)| !it.is_gone && is_visible(id))
+        {
+            seen.is_gone = true;
+            seen.last = seen.last.max(now.saturating_sub(QUIET_SECONDS));
+        }
+        let new = || Sightings { first: now, last: now, count: 0, is_gone: false };
         for Trouble { id, what, .. } in problems {
             let is_explained = self.is_explained(id, problems, now);
             let seen = self.sightings.entry(id.clone()).or_insert_with(new);
             seen.last = now;
+            seen.is_gone = false;
             seen.count = if is_explained { 0 } else { seen.count + 1 };
             let mut open = self.incidents.0.values().filter(|it| it.ended.is_none());
             if seen.count >= SIGHTINGS_MIN
@@ -154,7 +174,8 @@ impl Tracker {
             }
         }
         let is_over = |id: &String, seen: &mut Sightings| {
-            now.abs_diff(seen.last) >= self.incidents.quiet_seconds(id, now)
+            (seen.is_gone || !self.incidents.open().any(|it| it == id))
+                && now.abs_diff(seen.last) >= self.incidents.quiet_seconds(id, now)
         };
         let over = BTreeMap::from_iter(self.sightings.extract_if(.., is_over));
         for incident in self.incidents.0.values_mut() {
@@ -165,8 +186,11 @@ impl Tracker {
     /// The message about the quorum names the nodes that are down. And the figures have the effects of an
     /// origin's outage for a while after its end.
     fn is_explained(&self, id: &str, problems: &[Trouble], now: u64) -> bool {
+        let origins =
+            id.strip_prefix("errors/").map_or("origin/".into(), |site| format!("origin/{site}/"));
         let is_recent_outage = |it: &Incident| {
-            it.id.starts_with("origin/") && it.ended.is_none_or(|end| end + FIGURES_SECONDS > now)
+            let last = it.ended.or(self.sightings.get(&it.id).map(|seen| seen.last));
+            it.id.starts_with(&origins) && last.is_none_or(|last| last + FIGURES_SECONDS > now)
         };
         match id.split('/').next() {
             Some("down") => problems.iter().any(|it| it.id == QUORUM),
@@ -193,7 +217,12 @@ mod tests {
         for round in rounds {
             let problems =
                 ids(round).split_whitespace().map(|id| Trouble::new(id.into(), String::new()));
-            tracker.observe(&Vec::from_iter(problems), &["ops"], round * 10);
+            tracker.observe(
+                &Vec::from_iter(problems),
+                |id| id != "origin/quiet/a" || round == 50,
+                &["ops"],
+                round * 10,
+            );
             if let Some(message @ Message::Incidents(phase, all)) =
                 &tracker.incidents.next_message("ops").filter(|_| is_up)
             {
@@ -249,6 +278,24 @@ mod tests {
         assert_eq!(
             run(&mut tracker, 30..40, true, |_| "a"),
             ["30 Began a", "31 Ended a", "32 Began a"]
+        );
+    }
+
+    #[test]
+    fn outage_of_a_quiet_site_lasts_until_a_response_and_hides_no_other_site() {
+        let ids = |round| match round {
+            0..3 => "origin/quiet/a",
+            3..6 => "errors/shop errors/quiet",
+            _ => "",
+        };
+        assert_eq!(
+            run(&mut Tracker::default(), 0..60, true, ids),
+            [
+                "2 Began origin/quiet/a",
+                "5 Began errors/shop",
+                "8 Ended errors/shop",
+                "50 Ended origin/quiet/a"
+            ]
         );
     }
 }

@@ -1,6 +1,6 @@
 //! Single requests: as they end, and those that the edges have kept.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use model::limits::management::REQUEST_LOG_SECONDS_MAX;
 use wire::history::{FindRequests, RECORDS_MAX, RequestRecord, Selection};
@@ -42,7 +42,11 @@ impl Session {
         let session = self.narrowed(distribution.as_ref())?;
         let since = self.process.date().as_secs().saturating_sub(minutes * 60);
         let selection = Selection { since, sites: session.token.distributions.clone() };
-        let rules = rule.map(|name| session.stable_labels(name)).unwrap_or_default();
+        let labels = rule.as_deref().map(|name| session.stable_labels(name)).unwrap_or_default();
+        let rules = labels.values().cloned().chain(rule.clone()).collect();
+        let has_rule = |it: &RequestRecord| {
+            rule.as_ref().is_none_or(|name| it.rules.contains(labels.get(&it.site).unwrap_or(name)))
+        };
         let id = id.as_deref().map(read_id);
         let responses =
             self.nodes.ask_all(&FindRequests { selection, wanted, id, address, rules }).await;
@@ -50,7 +54,7 @@ impl Session {
         for (node, response) in responses {
             let (records, unrecorded) = response.unwrap_or_default();
             log.unrecorded += unrecorded;
-            log.requests.extend(records.into_iter().rev().map(
+            log.requests.extend(records.into_iter().rev().filter(has_rule).map(
                 |RequestRecord { id, site, ended, rules, agent }| EndedRequest {
                     id,
                     distribution: site,
@@ -66,12 +70,14 @@ impl Session {
         Ok(log)
     }
 
-    /// `name`, and the labels of the rules that are called so now, such as `rule-2`.
-    fn stable_labels(&self, name: String) -> BTreeSet<String> {
+    /// For each site, the label of the rule that is called `name` now, such as `rule-2`.
+    fn stable_labels(&self, name: &str) -> BTreeMap<String, String> {
         let state = self.state();
-        let rules = state.distributions().flat_map(|site| site.rules.iter().enumerate());
-        let named = rules.filter(|(at, rule)| rule.label(*at) == name);
-        named.map(|(_, rule)| rule.stable_label()).chain([name.clone()]).collect()
+        let labels = state.distributions().filter_map(|site| {
+            let (_, rule) = site.rules.iter().enumerate().find(|(at, it)| it.label(*at) == name)?;
+            Some((site.name.to_string(), rule.stable_label()))
+        });
+        labels.collect()
     }
 }
 

@@ -259,8 +259,10 @@ impl Traffic {
             }
         }
         let period = |(began, counts)| Volume { began: Some(began), ..Volume::of("", &counts) };
+        let mut troubles = troubles(&told, health, setup);
+        troubles.extend(errors_beside_outages(&troubles, &distributions));
         Traffic {
-            troubles: troubles(&told, health, setup),
+            troubles,
             changes: Vec::new(),
             changes_truncated: false,
             periods: periods.into_iter().map(period).collect(),
@@ -280,6 +282,21 @@ impl Traffic {
 
 /// Counts by name.
 type Sums = BTreeMap<String, Counts>;
+
+/// A failing origin explains only the errors of its own site.
+fn errors_beside_outages(troubles: &[Trouble], sites: &Sums) -> Vec<Trouble> {
+    let has = |start: &str| troubles.iter().any(|it| it.id.starts_with(start));
+    let failing = sites.iter().filter(|(name, counts)| {
+        crate::diagnosis::is_many(counts.errors, counts)
+            && has("origin/")
+            && !has(&format!("origin/{name}/"))
+    });
+    failing
+        .map(|(name, _)| {
+            Trouble::new(format!("errors/{name}"), format!("viewers of {name} get errors"))
+        })
+        .collect()
+}
 
 fn volumes(sums: Sums) -> Vec<Volume> {
     sums.iter().map(|(name, counts)| Volume::of(name, counts)).collect()

@@ -100,7 +100,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         arguments.site.as_ref().map_or_else(String::new, |name| format!("&distribution={name}"));
     match (arguments.by, arguments.last) {
         (By::Requests | By::Misses | By::Bytes | By::Errors | By::Slow, ..=60) => {}
-        (By::Misses | By::Errors | By::Slow, _) => anyhow::bail!(
+        (By::Misses | By::Bytes | By::Errors | By::Slow, _) => anyhow::bail!(
             "this order of URLs is only kept for an hour: `shoal tail --last 3d` finds errors and \
              slow requests"
         ),
@@ -113,18 +113,21 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         let terminal = terminal_size().filter(|_| is_live);
         let room = terminal.map(|(Width(columns), Height(lines))| (lines.into(), columns.into()));
         let (lines, columns) = room.unwrap_or(ROOM);
-        let tunnels =
+        let mut notes =
             if globals.json { String::new() } else { super::tunnel::summary(globals).await };
+        if arguments.last > 5 {
+            notes += "Since each node's start. With --by url, figures outlast a restart.\n";
+        }
         let screen = Screen {
             traffic: &traffic,
             by: arguments.by,
-            room: (lines.saturating_sub(tunnels.lines().count()), columns),
+            room: (lines.saturating_sub(notes.lines().count()), columns),
             now: Machine.since_1970(),
         };
         if is_live {
             output::clear_screen();
         }
-        globals.show(&traffic, || format!("{tunnels}{screen}"))?;
+        globals.show(&traffic, || format!("{notes}{screen}"))?;
         if !is_live {
             return Ok(());
         }

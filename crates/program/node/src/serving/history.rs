@@ -1,11 +1,12 @@
 //! Runs the blocking calls of the traffic history, and copies it to another node.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use follow::Follow;
 use follow::nodes::Nodes;
-use model::NodeName;
+use model::{DistributionName, NodeName};
 use telemetry::{History, HistoryError};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -27,6 +28,8 @@ pub(crate) struct HistoryService {
     nodes: Arc<dyn Nodes>,
     me: NodeName,
     calls: Arc<Semaphore>,
+    /// The `request_log_seconds` of sites, also of deleted ones.
+    retention: Mutex<BTreeMap<DistributionName, u32>>,
 }
 
 impl HistoryService {
@@ -42,6 +45,7 @@ impl HistoryService {
             nodes,
             me: me.clone(),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
+            retention: Mutex::default(),
         })
     }
 
@@ -93,13 +97,22 @@ impl HistoryService {
         result.map_err(|error| QueryError::Refused(error.to_string()))
     }
 
-    async fn flush(&self) {
-        let state = Arc::clone(&self.follow.replica.state());
-        let flush = move |history: &History| {
-            let shortened = state
+    fn retention(&self) -> Vec<(DistributionName, u32)> {
+        let state = self.follow.replica.state();
+        let mut all = http_core::lock(&self.retention);
+        all.retain(|name, _| state.distribution(name).is_none());
+        all.extend(
+            state
                 .distributions()
-                .filter_map(|site| Some((site.name.clone(), site.request_log_seconds?)));
-            history.flush(Machine.since_1970(), &Vec::from_iter(shortened));
+                .filter_map(|site| Some((site.name.clone(), site.request_log_seconds?))),
+        );
+        Vec::from_iter(all.clone())
+    }
+
+    async fn flush(&self) {
+        let retention = self.retention();
+        let flush = move |history: &History| {
+            history.flush(Machine.since_1970(), &retention);
             Ok(())
         };
         if self.call(flush).await.is_err() {

@@ -1,6 +1,5 @@
 //! `shoal top` for the traffic history: totals, and one ranking.
 
-use std::cmp::Reverse;
 use std::fmt::{self, Display};
 use std::time::Duration;
 
@@ -30,16 +29,12 @@ pub(super) async fn show(
     site: &str,
     globals: &Globals,
 ) -> anyhow::Result<()> {
-    let by = if matches!(arguments.by, By::Requests | By::Bytes) { By::Url } else { arguments.by }
-        .name();
+    let by = if matches!(arguments.by, By::Requests) { By::Url } else { arguments.by }.name();
     let range = format!("minutes={}{site}", arguments.last);
     let step = if arguments.last <= 60 { "&step_seconds=60" } else { "" };
     let timeline = globals.admin.get(&format!("/v1/timeline?{range}{step}"), DEADLINE).await?;
-    let mut ranking: Ranking =
+    let ranking: Ranking =
         globals.admin.get(&format!("/v1/ranking?{range}&by={by}"), DEADLINE).await?;
-    if matches!(arguments.by, By::Bytes) {
-        ranking.values.sort_by_key(|value| Reverse(value.bytes));
-    }
     let report = Report { by, timeline, ranking };
     globals.show(&report, || report.to_string())
 }
