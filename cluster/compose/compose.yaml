@@ -4,6 +4,7 @@
 #   docker compose up -d        # also after each change of sites/sites.toml
 #
 # The directory keeps the token private, since the container's user must be able to read the file.
+# The console is at https://127.0.0.1:7480/.
 x-shoal: &shoal
   image: ${SHOAL_IMAGE:-shoal}
   environment:

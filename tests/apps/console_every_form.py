@@ -25,6 +25,8 @@ class EveryForm:
 
     def add(self, kind, name, values):
         self.browser.act("New rule", lambda it: it.send_keys(Keys.HOME, kind, Keys.TAB))
+        if name in ["gone1", "www1"]:
+            self.browser.check(f"form-{name}")
         self.submit("Add rule…", values | {"Rule name": name})
         self.browser.sees(f"{name}: ")
 

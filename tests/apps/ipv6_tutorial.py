@@ -123,7 +123,8 @@ def follow_tutorial(machines):
 
 def change_ca(machine):
     def issuer():
-        return json.loads(machine.run("shoal get certificates --json"))["certificates"][0]["issuer"]
+        listed = json.loads(machine.run("shoal get certificates shop.example --json"))
+        return listed["certificates"][0]["issuer"]
 
     old = issuer()
     start_ca(15000)

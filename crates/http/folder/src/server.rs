@@ -1,9 +1,9 @@
 //! The file server: tower-http's, with the headers that the caches in front of it need.
 
-use std::io;
+use std::io::{self, ErrorKind};
 
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_RANGE, LAST_MODIFIED, LOCATION, RANGE};
-use http::{HeaderValue, Request, Response};
+use http::{HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -16,7 +16,7 @@ use crate::files::Files;
 
 const BUFFER_BYTES: usize = 64 * 1024;
 /// Short, so that a changed file needs no purge. A revalidation only opens the file.
-const LIFETIME: HeaderValue = HeaderValue::from_static("public, max-age=2");
+const LIFETIME: HeaderValue = HeaderValue::from_static("public, max-age=2, stale-if-error=600");
 
 /// The server's task ends when the connection is dropped.
 pub(crate) fn start(files: Files) -> DuplexStream {
@@ -30,17 +30,21 @@ pub(crate) fn start(files: Files) -> DuplexStream {
 }
 
 async fn respond(files: Files, mut request: Request<()>) -> io::Result<Response<Body>> {
-    let mut folder = ServeDir::with_backend(files.root.clone(), files)
-        .html_as_default_extension(true)
-        .ignore_multi_range_requests(true);
+    let mut folder =
+        ServeDir::with_backend(files.root.clone(), files).ignore_multi_range_requests(true);
     let condition = request.headers_mut().remove(IF_RANGE);
-    let mut response = folder.try_call(request.clone()).await?;
+    let mut response = folder.try_call(request.clone()).await.or_else(not_found)?;
     // RFC 9110 §13.1.5.
-    if condition.is_some_and(|it| {
+    let has_changed = condition.is_some_and(|it| {
         [ETAG, LAST_MODIFIED].iter().all(|name| response.headers().get(name) != Some(&it))
-    }) {
+    });
+    // tower-http also refuses other units, and a suffix that is longer than the file.
+    let range = request.headers().get(RANGE).and_then(|it| it.as_bytes().strip_prefix(b"bytes="));
+    let is_misread = response.status() == StatusCode::RANGE_NOT_SATISFIABLE
+        && range.is_none_or(|it| it.starts_with(b"-"));
+    if has_changed || is_misread {
         request.headers_mut().remove(RANGE);
-        response = folder.try_call(request).await?;
+        response = folder.try_call(request).await.or_else(not_found)?;
     }
     let headers = response.headers_mut();
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
@@ -59,5 +63,16 @@ async fn respond(files: Files, mut request: Request<()>) -> io::Result<Response<
         }
     }
     headers.insert(CACHE_CONTROL, LIFETIME);
+    Ok(response)
+}
+
+/// Any other error closes the connection, so that caches serve what they have.
+fn not_found(error: io::Error) -> io::Result<Response<Body>> {
+    let mut response = Response::default();
+    *response.status_mut() = match error.kind() {
+        ErrorKind::NotFound => StatusCode::NOT_FOUND,
+        ErrorKind::PermissionDenied => StatusCode::FORBIDDEN,
+        _ => return Err(error),
+    };
     Ok(response)
 }

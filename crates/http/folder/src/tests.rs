@@ -56,7 +56,9 @@ async fn files_have_types_indexes_and_ranges() {
     for (target, headers, expected) in [
         ("/docs/", "", "www/docs/index.html"),
         ("/latest/", "", "www/docs/index.html"),
-        ("/about", "", "www/about.html"),
+        // A second path for it would get around rules.
+        ("/about", "", "404"),
+        ("/about.html", "range: bytes=-999\r\n", "www/about.html"),
         ("//docs?a=/", "", "location: ./docs/?a=/"),
         ("/.well-known/a", "", "200 OK"),
         ("/files/%C3%A4%20b.txt", "", "text/plain; charset=utf-8"),

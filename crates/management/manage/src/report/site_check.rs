@@ -105,7 +105,10 @@ impl Session {
 
     async fn check_origin(&self, origin: &Origin, hosts: &[Host]) -> CheckResult {
         if origin.local().is_some() {
-            let message = format!("{} is not checked: only its site reaches it.", origin.server());
+            let message = format!(
+                "{} is not checked. Unless all nodes have it, add via=NODE.",
+                origin.server()
+            );
             return CheckResult { ok: true, message };
         }
         let named = hosts.iter().find(|host| !host.as_str().contains('*')).cloned();

@@ -149,7 +149,6 @@ export const RULE_FORMS = {
   respond: {
     name: "Fixed response",
     about: "The edge answers, without the origin. A text that begins with < is HTML.",
-    isFirst: true,
     fields: () => [
       paths(),
       field("Except for addresses", input({ name: "address" })),

@@ -53,8 +53,7 @@ async function protectPassword(site, rule, { https }) {
   requireHttps(site, rule, site.aliases.filter(hasCertificate));
 }
 
-const nameField = () =>
-  field("Rule name", input({ name: "name", placeholder: "optional, for logs and reports" }));
+const nameField = () => field("Rule name", input({ name: "name", placeholder: "optional" }));
 const nameIn = ({ name }) => name.trim().toLowerCase().replace(/\s+/g, "-") || undefined;
 
 export class Rules {
@@ -104,6 +103,7 @@ export class Rules {
         action(isOff ? "Switch on…" : "Switch off…", (list, it) =>
           Object.assign(list[it], { mode: isOff ? undefined : "off" }),
         ),
+        isOff && action("Only count…", (list, it) => Object.assign(list[it], { mode: "count" })),
         action("Remove…", (list, it) => list.splice(it, 1)),
       ),
     );
