@@ -4,6 +4,7 @@
 mod access_logs;
 mod admin;
 mod cache;
+pub mod families;
 mod file;
 mod flags;
 mod local_origins;
@@ -32,7 +33,6 @@ use model::listen::ANY;
 use model::{NodeName, Prefix, Region, Tiers};
 use wire::protocol::Protocols;
 
-use crate::data::families;
 use crate::system::advertise::Advertise;
 use crate::system::logging::Log;
 pub use admin::AdminSettings;

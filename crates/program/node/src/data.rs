@@ -9,4 +9,3 @@ pub mod lost_log;
 pub(crate) mod access_keys;
 pub(crate) mod audit_file;
 pub(crate) mod incidents_file;
-pub mod families;

@@ -19,7 +19,7 @@ mod data;
 pub mod config;
 mod system;
 
-pub use data::families;
+pub use config::families;
 pub use data::{directory, lost_log, member_file, migration, shelf};
 pub use lifecycle::{check, restart};
 pub use pki::{certify, enrol, region_search};

@@ -284,7 +284,14 @@ fn names(text: &str) -> impl Iterator<Item = &str> {
 
 #[test]
 fn alerts_board_and_documents_only_name_metrics_that_exist() {
-    let page = with_an_origin().encode();
+    let metrics = with_an_origin();
+    let expiry = wire::incidents::Expiry {
+        at: 1,
+        kind: wire::incidents::ExpiryKind::Token,
+        name: "ci".into(),
+    };
+    metrics.observe_sites([("shop".into(), wire::history::Totals::default())].into(), vec![expiry]);
+    let page = metrics.encode();
     let series = || page.lines().filter(|line| !line.starts_with('#')).flat_map(names);
     for (file, text) in [
         ("alerts.yml", include_str!("../../../../../cluster/prometheus/alerts.yml")),

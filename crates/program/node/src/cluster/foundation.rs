@@ -186,7 +186,8 @@ async fn open_log(
     let group = Group::open(options, machine, network.clone()).await?;
     if claim == Claim::New {
         if directory::read(&config.data_dir)?.is_none() {
-            crate::data::families::record(&config.data_dir)?;
+            let text = "Ports without an address are open for IPv4 and IPv6.\n";
+            directory::write(&config.data_dir, crate::config::families::MARK, text)?;
         }
         directory::record(&config.data_dir, me)?;
     }

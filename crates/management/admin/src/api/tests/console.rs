@@ -87,7 +87,8 @@ async fn timeline_has_the_steps_of_its_range_and_marks() {
         assert_eq!(timeline["step_seconds"], seconds);
         assert_eq!(timeline["steps"].as_array().unwrap().len(), steps);
     }
-    assert_eq!(read("minutes=1441").await.status, 400);
+    assert_eq!(read("minutes=571680").await.status, 200);
+    assert_eq!(read("minutes=571681").await.status, 400);
     let what = "purge of /b in shop";
     let mark = json!({ "at": 1_700_000_000, "kind": "purge", "what": what, "count": 2 });
     assert_eq!(read("distribution=shop").await.json()["marks"][0], mark);

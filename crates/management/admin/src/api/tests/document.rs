@@ -161,6 +161,7 @@ fn elaborate() -> Value {
 
 fn add_cloudfront_keys(written: &mut Value) {
     written["enabled"] = json!(false);
+    written["request_log_seconds"] = 60.into();
     for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {
         written[key] = json!(true);
     }

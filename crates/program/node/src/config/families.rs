@@ -8,9 +8,8 @@ use std::path::Path;
 
 use model::listen::ANY;
 
-use crate::data::directory;
-
-const MARK: &str = "dual-stack";
+/// A new node writes this file, so that its later starts decide the same.
+pub(crate) const MARK: &str = "dual-stack";
 
 /// `address`, in which [`ANY`] is replaced for the node in `data_dir`.
 pub fn resolve(address: SocketAddr, data_dir: &Path) -> SocketAddr {
@@ -24,11 +23,6 @@ pub fn resolve(address: SocketAddr, data_dir: &Path) -> SocketAddr {
     }
 }
 
-/// Lets later starts of a new node decide the same.
-pub(crate) fn record(data_dir: &Path) -> anyhow::Result<()> {
-    directory::write(data_dir, MARK, "Ports without an address are open for IPv4 and IPv6.\n")
-}
-
 pub(crate) fn is_dual_stack(data_dir: &Path) -> bool {
-    data_dir.join(MARK).exists() || matches!(directory::read(data_dir), Ok(None))
+    data_dir.join(MARK).exists() || !data_dir.join("instance").exists()
 }
