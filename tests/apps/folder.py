@@ -40,10 +40,12 @@ serves(second, "/", "other")
 assert kit.expect(second.get("/", Range="bytes=1-3"), 206).text == "the"
 kit.expect(second.get("/.env"), 404)
 
-for origin in ["local://site", "/etc", "./dist", "unix:/run/app.sock"]:
+for origin in ["/etc", "./dist"]:
     first.apply(site("other", origin), succeeds=False)
-first.apply(site("other", "local://other"))
-kit.expect(first.get("/", Host="other.example"), 502)
+for origin in ["local://other", "local://site", "local://site via=node-1"]:
+    first.apply(site("other", origin))
+    for node in [first, second]:
+        kit.expect(node.get("/", Host="other.example"), 502)
 assert "would publish" in first.run("serve", "--origin", ".", "--data-dir", "new", succeeds=False)
 
 first.apply(site("home", "tunnel://home"))

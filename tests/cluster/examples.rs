@@ -18,7 +18,7 @@ use crate::cluster::program::shoal;
 use crate::cluster::stage::certify;
 
 /// Keys whose value is a path, and the stand-in for it.
-const STAND_INS: [(&str, &str); 14] = [
+const STAND_INS: [(&str, &str); 15] = [
     ("ca_file", "tls.pem"),
     ("certificate", "tls.pem"),
     ("chain", "tls.pem"),
@@ -33,6 +33,7 @@ const STAND_INS: [(&str, &str); 14] = [
     ("pem_file", "public.pem"),
     ("tls_dir", "data"),
     ("token_file", "secret"),
+    ("url_file", "url"),
 ];
 /// The id of an origin that has none, and the target of a behavior that names none.
 const DEFAULT_ORIGIN: &str = "origin";
@@ -174,6 +175,7 @@ fn stand_ins() -> Result<TempDir> {
     for (name, content) in [
         ("public.pem", KeyPair::generate()?.public_key_pem().as_str()),
         ("secret", "0123456789abcdefghijklmnopqrstuvwxyzABCD"),
+        ("url", "https://hooks.example/a"),
         ("countries.csv", "192.0.2.0/24,CH\n"),
         ("credentials", "[default]\naws_access_key_id = ID\naws_secret_access_key = KEY\n"),
     ] {

@@ -14,6 +14,7 @@ const PROXY_HEADERS: &[&str] = &[
     // Towards the origin.
     "cdn-loop",
     "forwarded",
+    "shoal-request-id",
     "x-forwarded-for",
     "x-forwarded-host",
     "x-forwarded-proto",

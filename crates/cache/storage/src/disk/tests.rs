@@ -296,6 +296,8 @@ fn a_large_record_is_read_in_blocks_that_are_freed_one_by_one() {
     assert!(read.about == record.about && read.body.concat() == body);
     assert!(read.body.iter().all(|block| block.len() <= BLOCK_BYTES));
     let mut body = read.body;
+    // The first block had only fields.
+    assert_eq!(file.pool().0.lock().unwrap().drain(..).count(), 1);
     drop(body.drain(2..12));
     assert_eq!(file.pool().0.lock().unwrap().len(), 10);
     let again = file.read_blocks(64, 10 * BLOCK_BYTES, Wait::ForDisk).unwrap();
