@@ -77,8 +77,13 @@ pub(crate) fn of_viewer(case: &Case, at: usize, reply: &Reply, fill: &Template) 
     wrong
 }
 
-/// A cut body is right as far as it goes.
+/// A cut body is right as far as it goes. One that ends with `Request ID: ` goes on with that header.
 fn is_body(body: &[u8], reply: &Reply) -> bool {
+    if body.ends_with(b"Request ID: ") {
+        let id = reply.head.field("shoal-request-id");
+        return id.is_some_and(|id| reply.body.bytes == [body, id.as_bytes(), b"\n"].concat());
+    }
+
     match reply.end {
         End::Cut => body.starts_with(&reply.body.bytes),
         End::Whole | End::Closed | End::Nothing => reply.body.bytes == body,
