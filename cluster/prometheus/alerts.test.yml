@@ -149,6 +149,8 @@ tests:
     input_series:
       - {series: 'shoal_certificate_expiry_timestamp_seconds{instance="a"}', values: '900000x90'}
       - {series: 'shoal_certificate_expiry_timestamp_seconds{instance="b"}', values: '170000x90'}
+      - {series: 'shoal_expiry_timestamp_seconds{kind="certificate",name="soon"}', values: '900000x90'}
+      - {series: 'shoal_expiry_timestamp_seconds{kind="token",name="later"}', values: '1300000x90'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 80m
@@ -156,6 +158,7 @@ tests:
           - {labels: '{alertname="ShoalCertificateOld",instance="a"}', value: 1}
           - {labels: '{alertname="ShoalCertificateOld",instance="b"}', value: 1}
           - {labels: '{alertname="ShoalCertificateExpires",instance="b"}', value: 1}
+          - {labels: '{alertname="ShoalExpiry"}', value: 1}
 
   - name: an origin at its limit makes viewers wait, and a full disk ends the access log
     interval: 1m
