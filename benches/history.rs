@@ -15,7 +15,7 @@ use wire::history::{DAY, Dimension, RETENTION, Row, Selection};
 
 const SITES: usize = 1_000;
 const NOW: u64 = 20_800 * DAY as u64;
-const BYTES_MAX: u64 = 2 << 30;
+const BYTES_MAX: u64 = 3 << 30;
 
 struct ByAddress;
 

@@ -20,13 +20,13 @@ pub(super) struct LogsTable {
     #[schema(default = 1024, minimum = 100, maximum = 1048576)]
     size_mib: Option<u64>,
     /// Largest size of the traffic history and the request log, in `DATA_DIR/history`.
-    #[schema(default = 2048, minimum = 16, maximum = 1048576)]
+    #[schema(default = 3072, minimum = 16, maximum = 1048576)]
     history_mib: Option<u64>,
 }
 
 impl LogsTable {
     pub(super) fn history(&self, data_dir: &Path) -> anyhow::Result<telemetry::HistoryOptions> {
-        let mebibytes = self.history_mib.unwrap_or(2048);
+        let mebibytes = self.history_mib.unwrap_or(3072);
         if !(16..=MIB_MAX).contains(&mebibytes) {
             bail!("logs.history_mib: {mebibytes} given, expected 16 to {MIB_MAX}");
         }
