@@ -84,9 +84,9 @@ impl Pool {
         let reserved = if origin.websockets_max().is_none() { slots / RESERVED_SHARE } else { 0 };
         let to = Destination::of(origin, tls, purpose);
         Lane {
-            address: match to.is_tunnel() || origin.local().is_some() {
-                true => to.name.clone(),
-                false => format!("{}:{}", to.name, to.port),
+            address: match to.has_address() {
+                false => to.name.clone(),
+                true => format!("{}:{}", to.name, to.port),
             },
             name: self.ways.names.of(&to.name),
             ways: Arc::clone(&self.ways),

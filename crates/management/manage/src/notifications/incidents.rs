@@ -138,10 +138,9 @@ impl Tracker {
             seen.last = now;
             seen.is_gone = false;
             seen.count = if is_explained { 0 } else { seen.count + 1 };
-            let mut open = self.incidents.0.values().filter(|it| it.ended.is_none());
             if seen.count >= SIGHTINGS_MIN
-                && open.clone().count() < INCIDENTS_MAX
-                && !open.any(|it| it.id == *id)
+                && self.incidents.open().count() < INCIDENTS_MAX
+                && !self.incidents.open().any(|it| it == id)
             {
                 let what = what[..what.floor_char_boundary(WHAT_BYTES_MAX)].to_owned();
                 // Another sender may have ended an incident with the same start.
