@@ -201,10 +201,14 @@ impl Scheduled {
 
     /// Polls a `write` of the transport, and pauses while that is blocked. The transport then makes
     /// the response ready before its task runs, so of several that it wakes the first one sends.
+    ///
+    /// While the whole connection `is_full`, it keeps its turn, or each ACK would wake all others in
+    /// vain. That function gets the waker for when there is room.
     pub(crate) fn poll_write<T>(
         &mut self,
         cx: &Context<'_>,
         mut write: impl FnMut(&mut Context<'_>) -> Poll<T>,
+        is_full: impl FnOnce(&Waker) -> bool,
     ) -> Poll<T> {
         if self.unblock.is_none() {
             if let Poll::Ready(written) = write(&mut Context::from_waker(Waker::noop())) {
@@ -220,7 +224,7 @@ impl Scheduled {
         let unblock = self.unblock.get_or_insert_with(|| Arc::new(new())).clone();
         unblock.was_woken.store(false, SeqCst);
         let written = write(&mut Context::from_waker(&unblock.clone().into()));
-        if written.is_pending() {
+        if written.is_pending() && !is_full(&self.scheduler.clone().into()) {
             self.pause();
             if unblock.was_woken.load(SeqCst) {
                 unblock.wake();
@@ -329,6 +333,12 @@ impl Scheduled {
 impl Drop for Scheduled {
     fn drop(&mut self) {
         self.leave();
+    }
+}
+
+impl Wake for Scheduler {
+    fn wake(self: Arc<Self>) {
+        self.wake_first();
     }
 }
 

@@ -134,7 +134,8 @@ impl Outbody {
                 return self.poll_delay(stream, cx);
             }
             stream.set_urgency(self.scheduled.urgency());
-            match self.scheduled.poll_write(cx, |cx| stream.poll_write(&mut self.output, cx)) {
+            let write = |cx: &mut Context<'_>| stream.poll_write(&mut self.output, cx);
+            match self.scheduled.poll_write(cx, write, |waker| self.link.is_full(waker)) {
                 Poll::Ready(Ok(bytes)) => self.note_moved(bytes),
                 Poll::Ready(Err(_)) => return Poll::Ready(End::Left),
                 Poll::Pending => return self.poll_delay(stream, cx),

@@ -64,7 +64,7 @@ enum Ended {
 }
 
 async fn run(link: &Arc<Link>, place: &Place) -> Result<(), Ended> {
-    let mut control = open_control(link).await.map_err(Ended::Gone)?;
+    *link.control.lock().await = Some(open_control(link).await.map_err(Ended::Gone)?);
     let opened = Opened::default();
     let mut hearing = FuturesUnordered::<BoxFuture<'_, Result<(), Code>>>::new();
     let idle = link.terms.limits.idle;
@@ -89,7 +89,7 @@ async fn run(link: &Arc<Link>, place: &Place) -> Result<(), Ended> {
                     break;
                 }
                 // The node goes on serving, so requests that are on their way are not rejected.
-                go_away(&mut control, LAST_STREAM).await;
+                go_away(link, LAST_STREAM).await;
                 is_leaving = true;
                 look.as_mut().reset(time::Instant::now() + LEAVE_NOTICE);
             }
@@ -103,7 +103,7 @@ async fn run(link: &Arc<Link>, place: &Place) -> Result<(), Ended> {
             },
         }
     }
-    go_away(&mut control, next).await;
+    go_away(link, next).await;
     finish(link, &mut hearing).await
 }
 
@@ -137,11 +137,15 @@ fn answer(link: &Arc<Link>, place: &Place, stream: SendStream, body: RecvStream)
 }
 
 /// Tells the viewer that requests from the stream `next` on will not be answered.
-async fn go_away(control: &mut SendStream, next: u64) {
+async fn go_away(link: &Link, next: u64) {
     let mut id = BytesMut::new();
     put_number(&mut id, next * 4);
     let out = [Bytes::copy_from_slice(&[0x7, id.len() as u8]), id.freeze()];
-    let _ = control.write_all_chunks(&mut out.into_iter().collect::<Vec<_>>()).await;
+    if let Some(control) = &mut *link.control.lock().await {
+        let _ = control.write_all_chunks(&mut out.into_iter().collect::<Vec<_>>()).await;
+    }
+    // The write may have replaced the waker that `Link::is_full` has left.
+    link.scheduler.wake_first();
 }
 
 /// Finishes the requests under way, and turns away new ones.

@@ -1,12 +1,15 @@
 //! What all streams of one connection share.
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Waker};
 use std::time::Duration;
 
 use model::limits::streams::{
     VIEWER_SEND_WINDOW_MAX, VIEWER_SEND_WINDOW_MIN, VIEWER_WASTED_MAX, VIEWER_WASTED_PER_SECOND,
 };
+use quinn::SendStream;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
@@ -25,6 +28,8 @@ pub(crate) struct Link {
     pub(crate) exchanges: TaskTracker,
     pub(crate) scheduler: Arc<Scheduler>,
     pub(crate) uptake: Arc<Uptake>,
+    /// Our control stream, once it has our settings.
+    pub(crate) control: tokio::sync::Mutex<Option<SendStream>>,
     send_window: AtomicU64,
     wasted: Mutex<Wasted>,
 }
@@ -38,6 +43,7 @@ impl Link {
             exchanges: TaskTracker::new(),
             scheduler: Arc::default(),
             uptake: Arc::default(),
+            control: None.into(),
             send_window: AtomicU64::new(VIEWER_SEND_WINDOW_MIN),
             wasted: Mutex::new(Wasted::new(Instant::now())),
         }
@@ -52,6 +58,15 @@ impl Link {
     /// Bytes that QUIC may hold for the viewer.
     pub(crate) fn send_window(&self) -> u64 {
         self.send_window.load(Relaxed)
+    }
+
+    /// Whether no stream can write. If so, `waker` is woken when that changes. quinn does not say
+    /// which window blocks a stream, but only the connection's blocks the control stream.
+    pub(crate) fn is_full(&self, waker: &Waker) -> bool {
+        let Ok(mut control) = self.control.try_lock() else { return false };
+        control.as_mut().is_some_and(|it| {
+            pin!(it.write(&[])).poll(&mut Context::from_waker(waker)).is_pending()
+        })
     }
 
     /// Lets QUIC hold twice as much as the network carries at the moment. That keeps the viewer
