@@ -19,7 +19,7 @@ use crate::disk::shares::Sites;
 /// Bytes at the start of a record in which usually everything is but a large body.
 const START_BYTES: u64 = 2 * 1024;
 /// Bytes of a record that a thread with other work may copy.
-const COPIED_BYTES_MAX: u64 = 256 * 1024;
+const COPIED_BYTES_MAX: u64 = 1024 * 1024;
 /// Reads in a row that must not have needed the disk, before such a thread tries that.
 pub(super) const STREAK_MIN: u32 = 64;
 /// Duplicates are worth replacing where they have the space divided by this.
