@@ -38,7 +38,7 @@ const COMMON: [(&str, &str, &str); 21] = [
 ];
 
 /// The limits that users meet: `NAME` and `MODULE::NAME` in `model::limits`, or `CRATE/FILE::NAME`.
-const SECTIONS: [(&str, &str); 13] = [
+const SECTIONS: [(&str, &str); 14] = [
     (
         "Requests",
         "URL_BYTES_MAX HEADER_BYTES_MAX HEADER_FIELDS_MAX REQUEST_BODY_BYTES_MAX RANGES_MAX
@@ -57,6 +57,12 @@ const SECTIONS: [(&str, &str); 13] = [
         ENCODED_BYTES_MAX VARY_FIELDS_MAX HIT_FOR_MISS origins::RELOADS_MAX origins::RELOAD_WINDOW
         model/site/cache_share::MEMORY_RESERVED_PERCENT_MAX
         model/site/cache_share::DISK_RESERVED_PERCENT_MAX",
+    ),
+    (
+        "Images",
+        "images::LIST_MAX images::SIZE_MAX images::PIXELS_MAX images::FILE_BYTES_MAX
+         images::QUEUE_BYTES_MAX images::QUEUE_TIMEOUT images::WORKER_CPU_SECONDS
+         images::WORKER_TIMEOUT images::WORKER_MEMORY_BYTES",
     ),
     (
         "Origins",

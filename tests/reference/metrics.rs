@@ -25,6 +25,7 @@ fn metrics_are_current() -> Result<()> {
     let expiries = kinds.map(|kind| Expiry { at: 0, kind, name: ANY.into() });
     metrics.observe_sites([(ANY.into(), Default::default())].into(), expiries.into());
     metrics.observe_versioned(ANY, Default::default());
+    metrics.observe_images(ANY, Default::default());
     let (distribution, rule) = (ANY.into(), ANY.into());
     metrics.observe_rules(vec![RuleCounts { distribution, rule, matches: 0, refusals: 0 }]);
     let scrape = metrics.encode();

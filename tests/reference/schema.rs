@@ -112,7 +112,8 @@ fn description(schema: &Value) -> String {
     let choices = items(&schema["oneOf"]).filter(|one| one["description"].is_string());
     let choices = choices.filter(|one| referenced(one).is_none()).map(|one| {
         let word = one["enum"].get(0).unwrap_or(&one["required"][0]);
-        format!(" {}: {}", code(text(word)), text(&one["description"]))
+        let name = word.as_str().map_or_else(|| format!("As {}", text(&one["type"])), code);
+        format!(" {name}: {}", text(&one["description"]))
     });
     let names = items(&schema["oneOf"]).flat_map(|one| items(&one["examples"]));
     let names = names.map(|name| code(text(name))).collect::<Vec<_>>().join(", ");

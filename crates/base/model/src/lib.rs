@@ -24,12 +24,12 @@ pub use config::{
     rollout, token,
 };
 pub use mesh::{mesh_settings, node, position, secret, zone};
-pub use message::{field, fields, media_type, url};
+pub use message::{field, fields, image, media_type, url};
 pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_key};
 pub use reports::{evidence, explanation, rehearsal, traffic};
 pub use site::{
-    behavior, cache_share, classification, distribution, error_page, function, logging, origin,
-    origin_response, policy, price_class, purging, rule, versioned, viewer_certificate,
+    behavior, cache_share, classification, distribution, error_page, function, images, logging,
+    origin, origin_response, policy, price_class, purging, rule, versioned, viewer_certificate,
 };
 pub use viewers::{country, network, party, prefix, viewer};
 
@@ -52,6 +52,7 @@ pub use fields::{Fields, RequestHeaders};
 pub use function::{EdgeFunctions, FunctionCode, FunctionStages, Store};
 pub use glob::Glob;
 pub use guessed::Guessed;
+pub use images::Images;
 pub use invalidation::{Effect, Invalidation, Level, Scope};
 pub use key::CacheKey;
 pub use logging::{LogFormat, Logging};

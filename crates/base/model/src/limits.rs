@@ -15,6 +15,7 @@ pub mod rules;
 pub mod streams;
 pub mod tunnels;
 pub mod versioned;
+pub mod images;
 pub mod websockets;
 pub mod secrets;
 

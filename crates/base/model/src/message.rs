@@ -2,5 +2,6 @@
 
 pub mod url;
 pub mod field;
+pub mod image;
 pub mod fields;
 pub mod media_type;

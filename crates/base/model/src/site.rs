@@ -13,5 +13,6 @@ pub mod purging;
 pub mod cache_share;
 pub mod rule;
 pub mod versioned;
+pub mod images;
 pub mod distribution;
 pub mod classification;

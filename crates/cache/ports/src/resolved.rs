@@ -156,7 +156,17 @@ impl Resolved {
     }
 
     /// The key of the resource in the cache.
+    #[inline]
     pub fn key(&self, headers: &RequestHeaders) -> CacheKey {
+        let key = self.original_key(headers);
+        match headers.metadata.image {
+            Some(image) => CacheKey::of(&[b"image", key.as_bytes(), image.to_string().as_bytes()]),
+            None => key,
+        }
+    }
+
+    /// The same for the resource as the origin has it.
+    pub fn original_key(&self, headers: &RequestHeaders) -> CacheKey {
         let behavior = self.behavior();
         let key = policy::key(behavior, &self.kept, headers);
         let key = policy::salted(&self.distribution, behavior, key);

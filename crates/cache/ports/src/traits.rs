@@ -5,6 +5,7 @@
 
 mod authenticator;
 mod function;
+mod images;
 mod origins;
 mod store;
 
@@ -35,6 +36,7 @@ use crate::body::BodyStream;
 
 pub use authenticator::{Authenticator, JwtKey};
 pub use function::{FunctionCall, FunctionFault, Functions};
+pub use images::ImageProcessor;
 pub use origins::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 pub use store::{Demand, Mirrored, Outline, Ownership, Page, Store};
 

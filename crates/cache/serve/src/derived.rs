@@ -26,15 +26,18 @@ use crate::world::fills::FillKey;
 
 /// It is quicker to compress a body again than to read it from a disk.
 pub(crate) const COMPRESSED: Recipe =
-    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::ViewersWait, is_persistent: false };
+    Recipe { runs_at: RunsAt::Caller, schedule: Schedule::ViewersWait, is_persistent: false };
+/// It is shared by all URLs with the same content. What goes to disk is the response of each.
+pub(crate) const IMAGE: Recipe =
+    Recipe { runs_at: RunsAt::Caller, schedule: Schedule::ViewersWait, is_persistent: false };
 /// A file that is requested is hashed again now and then, in case that its entry was evicted.
 pub(crate) const DICTIONARY_HASH: Recipe =
-    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(600), is_persistent: true };
+    Recipe { runs_at: RunsAt::Caller, schedule: Schedule::every(600), is_persistent: true };
 pub(crate) const DELTA: Recipe =
     Recipe { runs_at: RunsAt::Shield, schedule: Schedule::every(60), is_persistent: true };
 /// An edge's copy of that.
 pub(crate) const DELTA_COPY: Recipe =
-    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(3), is_persistent: true };
+    Recipe { runs_at: RunsAt::Caller, schedule: Schedule::every(3), is_persistent: true };
 
 /// After how long an object is made again that was purged or evicted.
 const PAUSE_AFTER_SUCCESS: Duration = Duration::from_secs(3);
@@ -48,8 +51,8 @@ pub(crate) struct Recipe {
 }
 
 enum RunsAt {
-    /// Each edge that needs it.
-    Edge,
+    /// Each node that needs it.
+    Caller,
     /// The shield that owns its key.
     Shield,
 }

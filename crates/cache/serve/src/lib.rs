@@ -45,6 +45,7 @@ pub mod post;
 pub mod pass;
 pub mod viewer;
 pub mod dictionary;
+pub mod image;
 pub mod peer;
 
 pub use cache::describe::{delete_if, describe, find, rewritten_to, stored_as};

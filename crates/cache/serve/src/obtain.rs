@@ -40,7 +40,7 @@ use collapse::NoFill;
 
 /// How many entries one look-up may have to read from disk: the list of a resource's `Vary` fields,
 /// and each variant that it selects.
-const LOADS_MAX: usize = 2 + caching::slot::Slot::ALL.len();
+pub(crate) const LOADS_MAX: usize = 2 + caching::slot::Slot::ALL.len();
 
 /// Why there is no representation.
 pub enum Unserved {

@@ -18,7 +18,6 @@ use wire::exchange::{Answer, Failure, Mode, Question};
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency, Purpose};
 use crate::delivery::Delivery;
 use crate::obtain::obtain;
-use crate::refusal::Refusal;
 use crate::world::World;
 use crate::{dictionary, pass, respond, trace};
 
@@ -97,14 +96,17 @@ async fn find_answer(
     };
     let (answer, body) = match answered {
         Ok(answered) => answered,
-        // That a slice is not cached is no error, and the node that asked accounts for the miss.
-        Err(refusal) if request.mode == Mode::Cached => {
-            return (Answer::Failed(failure_of(&refusal)), Body::Empty);
+        // That a slice is not cached or an image stays as it is, is no error. The node that asked
+        // accounts for it.
+        Err(refusal)
+            if request.mode == Mode::Cached || matches!(refusal.failure(), Failure::Image(_)) =>
+        {
+            return (Answer::Failed(refusal.failure()), Body::Empty);
         }
         Err(refusal) => {
             refusal.record(&mut account);
             account.status = refusal.status();
-            (Answer::Failed(failure_of(&refusal)), Body::Empty)
+            (Answer::Failed(refusal.failure()), Body::Empty)
         }
     };
     account.answered(world.host.now(), account.status);
@@ -152,14 +154,4 @@ fn cache_request(
         dictionary: None,
         miss_limits: None,
     }))
-}
-
-fn failure_of(refusal: &Refusal) -> Failure {
-    match refusal {
-        Refusal::Failed(failure) => *failure,
-        Refusal::OnlyIfCached => Failure::NotCached,
-        Refusal::Restarted | Refusal::Fenced => Failure::Overloaded,
-        // Only the steps of an edge refuse for other reasons.
-        _ => Failure::Misdirected,
-    }
 }

@@ -157,6 +157,7 @@ fn sentence(failure: Failure) -> &'static str {
         }
         Failure::TimedOut => "the origin timed out",
         Failure::NotCached => "it is not cached",
+        Failure::Image(_) => "the image cannot be converted",
         Failure::Duplicate => "the origin was asked for this request already",
         Failure::Misdirected => "the site names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
@@ -206,6 +207,7 @@ impl Refusal {
             }
             Refusal::Failed(failure) => match failure {
                 Failure::Unreachable | Failure::LargeHead => StatusCode::BAD_GATEWAY,
+                Failure::Image(_) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
                 Failure::TimedOut | Failure::NotCached => StatusCode::GATEWAY_TIMEOUT,
                 Failure::Misdirected
                 | Failure::Overloaded
@@ -223,6 +225,17 @@ impl Refusal {
         account.detail = Some(self.detail());
         let is_intended = matches!(self, Refusal::Rule(answer) if answer.is_intended());
         account.fault = (!is_intended).then(|| self.fault());
+    }
+
+    /// The same for the tier below.
+    pub(crate) fn failure(&self) -> Failure {
+        match self {
+            Refusal::Failed(failure) => *failure,
+            Refusal::OnlyIfCached => Failure::NotCached,
+            Refusal::Restarted | Refusal::Fenced => Failure::Overloaded,
+            // Only the steps of an edge refuse for other reasons.
+            _ => Failure::Misdirected,
+        }
     }
 
     /// Whose fault it is.
@@ -252,9 +265,9 @@ impl Refusal {
             | Refusal::Purge(_)
             | Refusal::WebSockets
             | Refusal::Streams
-            | Refusal::Failed(Failure::Crowded | Failure::Duplicate | Failure::NotCached) => {
-                Fault::Request
-            }
+            | Refusal::Failed(
+                Failure::Crowded | Failure::Duplicate | Failure::NotCached | Failure::Image(_),
+            ) => Fault::Request,
             Refusal::Restarted
             | Refusal::Fenced
             | Refusal::NoWebSocket
@@ -320,6 +333,7 @@ impl Refusal {
                 Failure::Overtaken => "purged-meanwhile",
                 Failure::Crowded => "viewer-share",
                 Failure::Duplicate => "duplicate",
+                Failure::Image(failure) => failure.as_str(),
                 Failure::NotCached => "only-if-cached",
                 Failure::OverBudget => "origin-budget",
             },

@@ -39,7 +39,7 @@ use crate::respond::steady::Steady;
 use crate::slice::assemble;
 use crate::world::World;
 
-pub(crate) use peer::to_peer;
+pub(crate) use peer::{to_peer, whole_to_peer};
 
 /// The response to a viewer, by the list in `steps`.
 pub fn to_viewer(

@@ -37,7 +37,7 @@ impl Route {
     pub(crate) fn above(world: &World, request: &CacheRequest, tier: Tier) -> Route {
         match (request.mode, request.slice) {
             (Mode::Run, Some(number)) => Route::of_run(world, request, number, tier),
-            _ => Route::of_key(world, request, &request.key, tier),
+            _ => Route::of_key(world, request, &request.routing_key(), tier),
         }
     }
 

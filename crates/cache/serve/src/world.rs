@@ -12,16 +12,21 @@ pub(crate) mod refetches;
 pub(crate) mod searches;
 pub(crate) mod standing;
 pub(crate) mod limiter;
+mod counts;
 pub(crate) mod versioned;
+pub(crate) mod images;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use futures_util::future::BoxFuture;
 use model::{CacheKey, DistributionName, NodeName, Origin, Region, Tiers};
-use ports::{Body, Encoders, Host, Interim, Journal, Ledger, Members, Peers, Store};
+use ports::{
+    Body, Encoders, Host, ImageProcessor, Interim, Journal, Ledger, Members, Peers, Store,
+};
 use wire::exchange::{Answer, Question};
 
+use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::manifest::Manifest;
 use crate::outliers::Outliers;
 use crate::shields::Chosen;
@@ -35,6 +40,9 @@ use crate::world::standing::limit::Limit;
 
 /// Answers a node's question to itself.
 type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (Answer, Body)>;
+
+/// Answers a request for a resized image from its original. Also says which caches that has bypassed.
+type AskImage = fn(Arc<World>, CacheRequest) -> BoxFuture<'static, (Answer, Body, CacheBypass)>;
 
 /// A node's identity, its ports, and the work in progress.
 pub struct World {
@@ -56,6 +64,8 @@ pub struct World {
     pub outliers: Arc<Outliers>,
     /// Answers what this node asks itself in another tier: [`crate::peer::answer_self`].
     pub ask_self: AskSelf,
+    /// Takes the place of the origin for resized images: [`crate::image::answer`].
+    pub ask_image: AskImage,
     /// The connections to origin servers.
     pub origins: OriginClient,
     /// What this node thinks of each of them.
@@ -64,6 +74,8 @@ pub struct World {
     pub limiter: Limiter,
     /// Makes encoders, if this node compresses.
     pub encoders: Option<Arc<dyn Encoders>>,
+    /// Resizes images, if this node does.
+    pub image_processor: Option<Arc<dyn ImageProcessor>>,
     /// The nodes of the mesh, and which of them are alive.
     pub members: Arc<dyn Members>,
     /// The replicated state.

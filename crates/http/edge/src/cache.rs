@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use model::image::{ImageFailure, Transform};
 use ports::Account;
 use ports::account::Source;
 use serve::viewer::{self, Probe, Representation, Unserved};
-use serve::{CacheRequest, Refusal, Response};
+use serve::{CacheRequest, Refusal, Response, image};
+use wire::exchange::Failure;
 
 use crate::decision::{Lookup, PassReason};
 use crate::{Edge, advice, prefetch, rehearsal};
@@ -24,6 +26,10 @@ pub(crate) fn probe(
     lookup: &mut Lookup,
     account: &mut Account,
 ) -> Option<Outcome> {
+    if let Some(transform) = lookup.image {
+        return image::probe(&edge.world, &lookup.request, transform, account)
+            .map(Outcome::Response);
+    }
     match viewer::probe(&edge.world, &lookup.request, account) {
         Probe::Hit(obtained) => {
             if prefetches(lookup) {
@@ -47,12 +53,24 @@ pub(crate) async fn fetch(
 ) -> Result<Outcome, Refusal> {
     let world = &edge.world;
     viewer::catch_up(world, &mut lookup.request).await;
+    let mut image_failure = None;
+    if let Some(transform) = lookup.image {
+        match Box::pin(image::fetch(world, &lookup.request, transform, account)).await {
+            Err(Refusal::Failed(Failure::Image(failure))) => {
+                image_failure = Some((transform, failure))
+            }
+            result => return result.map(Outcome::Response),
+        }
+    }
     // With credentials, it is not known yet whether segments may be shared.
     if prefetches(lookup) && !lookup.request.shared().has_credentials() {
         prefetch::next(edge, &lookup.request);
     }
     match viewer::fetch(world, &lookup.request, account).await {
         Ok(obtained) => {
+            if let Some((transform, failure)) = image_failure {
+                note_original(edge, &lookup.request, &obtained, transform, failure, account);
+            }
             if prefetches(lookup) && obtained.is_shared() {
                 prefetch::after_shared(edge, &lookup.request, &obtained);
             }
@@ -92,6 +110,28 @@ pub(crate) fn last_copy(
 ) -> Option<Response> {
     let copy = viewer::last_copy(&edge.world, request, account)?;
     Some(viewer::respond(&edge.world, request, copy, true, account)).filter(|it| it.status == 200)
+}
+
+/// Notes that the viewer gets the `original` in place of `transform`.
+fn note_original(
+    edge: &Edge,
+    request: &CacheRequest,
+    original: &Representation,
+    transform: Transform,
+    failure: ImageFailure,
+    account: &mut Account,
+) {
+    if transform.is_optional() {
+        return image::prefetch(&edge.world, request, original, transform);
+    }
+    account.detail = Some(failure.as_str());
+    if failure != ImageFailure::Unchanged {
+        edge.world
+            .fills
+            .images
+            .counts
+            .add(&request.resolved.distribution.name, |it| it.fallbacks += 1);
+    }
 }
 
 /// An error page is no part of a video, even if its path has a number.

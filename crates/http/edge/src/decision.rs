@@ -5,6 +5,7 @@ use std::mem;
 use http::header::{COOKIE, LOCATION, ORIGIN};
 use http::{HeaderName, HeaderValue};
 use model::CacheKey;
+use model::image::Transform;
 use policy::bypass;
 use policy::purge::Dialect;
 use ports::Account;
@@ -67,6 +68,8 @@ pub(crate) struct Lookup {
     pub(crate) variant: CacheKey,
     /// Whether a step of its response would unpack a prepared head.
     pub(crate) needs_map: bool,
+    /// Set if the viewer wants another size or format than `request` gives.
+    pub(crate) image: Option<Transform>,
     /// Set if the URL is in the sample for advice.
     pub(crate) clue: Option<Clue>,
     /// The lines of `Cookie`, `Cache-Control`, `Pragma` and `Origin` as they were sent, if the cache
@@ -155,7 +158,14 @@ impl Lookup {
         let headers = mem::take(&mut request.headers);
         let request = request.cache_request(headers, account.began);
         let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));
-        Box::new(Lookup { variant: request.key, request, needs_map: false, clue, sent })
+        Box::new(Lookup {
+            variant: request.key,
+            request,
+            needs_map: false,
+            image: None,
+            clue,
+            sent,
+        })
     }
 
     /// Gives the request the cookies and directives back that the cache ignores.

@@ -17,6 +17,7 @@ mod cloudfront;
 mod rollout;
 mod rules;
 mod functions;
+mod image;
 mod advice;
 mod repeated;
 mod purge;

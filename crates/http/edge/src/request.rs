@@ -9,8 +9,8 @@ use model::fields::HeadSize;
 use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
 use model::rule::Variables;
 use model::{
-    CacheBehavior, DefinitionName, Distribution, LogPosition, Moment, Party, RequestHeaders, Tier,
-    Viewer,
+    CacheBehavior, DefinitionName, Distribution, LogPosition, Moment, Party, Path, RequestHeaders,
+    Tier, Viewer,
 };
 use policy::Scheme;
 use policy::rules::headers::SetHeaders;
@@ -84,6 +84,8 @@ pub(crate) struct ViewerRequest {
     pub(crate) expectation: Expectation,
     /// The URL in canonical form, after the rewrites so far.
     pub(crate) resolved: Resolved,
+    /// The viewer's `/_next/image`, if `resolved` is the source that it names.
+    pub(crate) nextjs_url: Option<Path>,
     /// End-to-end headers.
     pub(crate) headers: RequestHeaders,
     pub(crate) body: Body,
@@ -157,6 +159,7 @@ impl ViewerRequest {
             websocket: None,
             interim: None,
             rule_effects: None,
+            nextjs_url: None,
             dictionary: None,
             consistency: Consistency::Leased,
         }

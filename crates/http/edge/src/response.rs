@@ -30,8 +30,10 @@ fn list(steps: &mut impl Steps) {
     steps.pure("headers", actions::headers);
     steps.needs_map(|behavior| behavior.functions.is_some());
     steps.io("function", |request, _| request.function.is_some(), actions::function);
+    steps.pure("image-type", actions::image_type);
     steps.pure("request-id", actions::request_id);
     steps.pure("rule", actions::rules);
+    steps.pure("image", actions::image);
     steps.pure("cloudfront", actions::cloudfront);
     steps.pure("logs", actions::logs);
 }

@@ -45,7 +45,12 @@ pub(crate) fn find(edge: &Edge, request: &ViewerRequest, account: &mut Account) 
     let variables =
         (!site.rules.variables().is_empty()).then(|| variables(edge, request, viewer, account));
     let view = Request { variables: variables.as_deref(), ..request_of(request, viewer) };
-    let matches = view.matches(&Lookups::of(edge, &edge.world.ledger.state()));
+    let state = edge.world.ledger.state();
+    let lookups = Lookups::of(edge, &state);
+    let matches = match &request.nextjs_url {
+        Some(url) => view.matches_through(url, &lookups),
+        None => view.matches(&lookups),
+    };
     // These remove headers and cookies from every request.
     let is_for_all = |rule: &Rule| rule.challenge || rule.auth().is_some();
     let has_work = !matches.is_empty()

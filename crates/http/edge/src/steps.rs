@@ -11,6 +11,7 @@ use ports::Account;
 
 use crate::Edge;
 use crate::decision::Decision;
+use crate::image::ImagePlan;
 use crate::request::Kind::{self, ErrorPage, Fragment, Own, Prefetch, Viewer};
 use crate::request::ViewerRequest;
 use crate::rules::{Found, Rules};
@@ -27,6 +28,7 @@ fn list(steps: &mut impl Steps) -> Stop {
     steps.pure("tls", &[Viewer], actions::tls)?;
     steps.pure("limits", &[Viewer, Own, Fragment], actions::limits)?;
     steps.pure("purge", &[Viewer], actions::purge)?;
+    steps.pure("image-source", &[Viewer, Own], actions::image_source)?;
     steps.io("rule", &[Viewer, Own, Fragment], actions::meets_rules, actions::rules)?;
     steps.pure("snapshot", &[Viewer, Own], actions::snapshot)?;
     steps.io("page-credentials", &[ErrorPage], |_| true, page_credentials::check)?;
@@ -42,8 +44,10 @@ fn list(steps: &mut impl Steps) -> Stop {
     steps.pure("dictionary", &[Viewer, Own, Fragment], actions::dictionary)?;
     steps.pure("websocket", &[Viewer], actions::websocket)?;
     steps.pure("write", &[Viewer, Fragment], actions::write)?;
+    steps.pure("image-cookies", &[Viewer, Own], actions::image_cookies)?;
     steps.pure("bypass", &[Viewer, Own, Fragment, Prefetch], actions::bypass)?;
     steps.pure("cache-policy", &[Viewer, Own, Fragment, Prefetch], actions::cache_policy)?;
+    steps.pure("image", &[Viewer, Own], actions::image)?;
     steps.io(
         "confirm",
         &[Viewer, Own, Fragment, ErrorPage],
@@ -74,6 +78,7 @@ pub(crate) struct Progress {
     found: Found,
     /// The rules that the request has met, which also change its response.
     pub(crate) rules: Option<Box<Rules>>,
+    pub(crate) image: Option<ImagePlan>,
     /// Without one, the response takes no further steps.
     pub(crate) snapshot: Option<Snapshot>,
 }

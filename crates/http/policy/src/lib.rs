@@ -41,6 +41,7 @@ pub mod prefetch;
 pub mod pool;
 pub mod versioned;
 pub mod dictionary;
+pub mod image;
 pub mod rules;
 
 #[cfg(test)]

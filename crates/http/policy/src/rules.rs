@@ -105,6 +105,25 @@ impl<'a> Request<'a> {
         self.find(Vec::from_iter(0..rules.len()), &paths, lookups)
     }
 
+    /// The same if the viewer has asked for its path through the URL `outer`. The rules of that
+    /// hold too, except those that would lead elsewhere, lift a guard, or change headers.
+    pub fn matches_through(&self, outer: &Path, lookups: &dyn Lookups) -> Vec<Match> {
+        let mut matches = Request { path: outer, ..*self }.matches(lookups);
+        matches.retain(|it| {
+            let rule = &self.distribution.rules[it.index];
+            !rule.allow
+                && rule.rewrite.is_none()
+                && rule.origin.is_none()
+                && rule.request_headers.is_none()
+                && rule.response_headers.is_none()
+        });
+        matches.extend(self.matches(lookups));
+        // Of two matches of one rule, one that answers at once counts: no later guard was looked at.
+        matches.sort_by_key(|it| (it.index, it.needs_response));
+        matches.dedup_by_key(|it| it.index);
+        matches
+    }
+
     /// How it must be authenticated, whatever other rules would do with it first.
     pub fn authentications(&self, lookups: &dyn Lookups) -> Vec<Auth<'a>> {
         let asked = Readings::of(self.distribution, self.path);

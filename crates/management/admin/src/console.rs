@@ -73,7 +73,7 @@ const FILES: &[(&str, &str)] = &files![
     "/parts/traffic.js",
     "/parts/tunnels.js",
     "/parts/verdict.js",
-    "/parts/versioned.js",
+    "/parts/savings.js",
     "/views/audit.js",
     "/views/edit.js",
     "/views/history.js",

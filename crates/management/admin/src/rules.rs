@@ -108,6 +108,7 @@ pub(crate) const RULES: &[(&str, &str, Rule)] = &[
     ("GET", "/v1/tunnels", Site(Read)),
     ("POST", "/v1/tunnels", Site(Admin)),
     ("GET", "/v1/versioned-files", Site(Read)),
+    ("GET", "/v1/images", Site(Read)),
     ("POST", "/v1/warm", Site(Purge)),
 ];
 

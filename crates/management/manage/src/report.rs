@@ -15,4 +15,5 @@ mod functions;
 mod advice;
 mod handling;
 mod versioned;
+mod images;
 mod site_check;

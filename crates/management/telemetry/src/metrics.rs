@@ -7,7 +7,7 @@
 
 mod functions;
 mod tunnels;
-mod versioned;
+mod site_counters;
 mod labels;
 mod origins;
 mod readings;
@@ -52,7 +52,8 @@ pub struct Metrics {
     sites: Arc<sites::Sites>,
     functions: Functions,
     tunnels: tunnels::Tunnels,
-    versioned: versioned::Versioned,
+    versioned: site_counters::SiteCounters,
+    images: site_counters::SiteCounters,
     rules: Rules,
     purges: [[Counter; Outcome::ALL.len()]; LEVELS.len()],
     time_to_fenced: Timings,
@@ -82,7 +83,11 @@ impl Metrics {
             origins,
             functions: Functions::register(&mut registry),
             tunnels: tunnels::Tunnels::register(&mut registry),
-            versioned: versioned::Versioned::register(&mut registry),
+            versioned: site_counters::SiteCounters::register(
+                &mut registry,
+                site_counters::VERSIONED,
+            ),
+            images: site_counters::SiteCounters::register(&mut registry, site_counters::IMAGES),
             rules: Rules::register(&mut registry),
             origin_fetches: origin_fetches(&mut registry),
             purges: purges(&mut registry),
@@ -140,7 +145,13 @@ impl Metrics {
 
     /// Sets the counts of the versioned files of `site`.
     pub fn observe_versioned(&self, site: &str, counts: wire::versioned::Counts) {
-        self.versioned.set(site, counts);
+        self.versioned.set(site, [counts.kept, counts.deltas, counts.saved_bytes, counts.computed]);
+    }
+
+    /// Sets the counts of the images of `site`.
+    pub fn observe_images(&self, site: &str, counts: wire::images::ImageCounts) {
+        self.images
+            .set(site, [counts.responses, counts.saved_bytes, counts.computed, counts.fallbacks]);
     }
 
     /// Sets the numbers of all calls of `function`, and of those that failed.

@@ -167,6 +167,8 @@ fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
         Some("more than 100 domains")
     } else if site.rules.iter().any(|rule| rule.mode == model::rule::Mode::Off) {
         Some("mode = \"off\"")
+    } else if !site.images.is_off() {
+        Some("the key images")
     } else if !site.pages.is_empty() {
         Some("the key pages")
     } else {

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::image::ImageFailure;
 use model::limits::origins::RESPONSE_FIELDS_MAX;
 use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, TAGS_MAX};
 use model::{Authority, DistributionName, LogPosition, Path};
@@ -73,10 +74,13 @@ pub enum Failure {
     NotCached,
     /// The origin was asked for another question with the same `hedge_id`. Since protocol 6.
     Duplicate,
+    /// The viewer is to get the original of the image. Since protocol 6.
+    Image(ImageFailure),
 }
 
 impl Failure {
-    const ALL: [Failure; 11] = [
+    /// In the order of their codes.
+    const ALL: [Failure; 15] = [
         Failure::Unreachable,
         Failure::TimedOut,
         Failure::Misdirected,
@@ -88,7 +92,15 @@ impl Failure {
         Failure::OverBudget,
         Failure::NotCached,
         Failure::Duplicate,
+        Failure::Image(ImageFailure::Unchanged),
+        Failure::Image(ImageFailure::Damaged),
+        Failure::Image(ImageFailure::TooLarge),
+        Failure::Image(ImageFailure::Overload),
     ];
+
+    fn code(self) -> u8 {
+        Failure::ALL.iter().position(|it| *it == self).expect("all are listed") as u8
+    }
 }
 
 /// The head of a response between tiers: status, fields, age and log position.
@@ -226,7 +238,9 @@ impl Answer {
             Answer::Failed(Failure::ServerError | Failure::OverBudget) if protocol < 4 => {
                 Answer::Failed(Failure::Overloaded)
             }
-            Answer::Failed(Failure::NotCached) if protocol < 6 => Answer::Failed(Failure::TimedOut),
+            Answer::Failed(Failure::NotCached | Failure::Image(_)) if protocol < 6 => {
+                Answer::Failed(Failure::TimedOut)
+            }
             Answer::Failed(Failure::Duplicate) if protocol < 6 => Answer::Failed(Failure::Crowded),
             answer => answer,
         }
@@ -238,7 +252,7 @@ impl Answer {
             USUAL_BYTES,
             &match self {
                 Answer::Behind(applied) => AnswerWire::Behind(*applied),
-                Answer::Failed(failure) => AnswerWire::Failed(*failure as u8),
+                Answer::Failed(failure) => AnswerWire::Failed(failure.code()),
                 Answer::Response(head) => match head.privacy {
                     Privacy::Unknown => AnswerWire::Response(head.to_wire()),
                     privacy => AnswerWire::ResponseFor(head.to_wire(), privacy),
@@ -452,6 +466,7 @@ mod tests {
             pool_member: Some(255),
             is_background: false,
             request_id: None,
+            image: None,
             rule_headers: Some(Arc::new(value("credentials a=Yg"))),
         };
         let frame = asked.encode();
@@ -521,12 +536,12 @@ mod tests {
     #[test]
     fn older_peer_gets_only_failures_that_it_knows() {
         for failure in Failure::ALL {
-            for (protocol, newest) in [(3, 5), (4, 8), (5, 8), (6, 10)] {
+            for (protocol, newest) in [(3, 5), (4, 8), (5, 8), (6, 14)] {
                 let frame = Answer::Failed(failure).for_protocol(protocol).encode();
                 let wire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
                 let AnswerWire::Failed(code) = wire else { panic!("{failure:?}") };
                 assert!(code <= newest, "{failure:?}");
-                assert_eq!(code == failure as u8, failure as u8 <= newest, "{failure:?}");
+                assert_eq!(code == failure.code(), failure.code() <= newest, "{failure:?}");
             }
         }
     }
@@ -564,5 +579,13 @@ mod tests {
             trail: "a\r\nb: c",
         });
         assert!(Answer::decode(&codec::encode(&wire)).is_err());
+    }
+
+    #[test]
+    fn only_protocol_6_is_asked_for_a_size_of_an_image() {
+        let mut asked = question();
+        asked.headers.metadata.image = model::image::Transform::parse("64,0,contain,75,webp");
+        assert_eq!(Question::decode(&asked.encode_for(6).unwrap()).unwrap(), asked);
+        assert_eq!(asked.encode_for(5), None);
     }
 }

@@ -26,6 +26,7 @@ pub mod query;
 pub mod origins;
 pub mod tunnel;
 pub mod versioned;
+pub mod images;
 pub mod backup;
 pub mod cloudfront;
 pub mod caches;

@@ -92,6 +92,9 @@ pub fn definition() -> clap::Command {
 /// Runs the program. `--version` prints `long_version`, which is an argument so that a new commit
 /// does not compile this crate again.
 pub fn main(long_version: &'static str) -> ExitCode {
+    if let Some(code) = images::run_if_worker() {
+        return code;
+    }
     let Arguments { command, globals } = match parse(long_version) {
         Ok(arguments) => arguments,
         Err(ended) => return ended,

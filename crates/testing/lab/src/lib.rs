@@ -11,6 +11,7 @@ mod stand_ins;
 mod large;
 mod store;
 mod functions;
+mod images;
 mod node;
 mod mesh;
 

@@ -7,6 +7,7 @@ use model::Member;
 use serve::{Fills, Standings, World};
 
 use crate::functions::RequiredHeader;
+use crate::images::TextImages;
 use crate::stand_ins::{Atlas, Stamps};
 
 /// Enough for any test, and few enough to reach.
@@ -53,6 +54,8 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
         ledger: parts.ledger,
         journal: parts.journal,
         encoders: parts.encoders,
+        image_processor: Some(Arc::new(TextImages)),
+        ask_image: serve::image::answer,
         fills: Fills::new(parts.retained_bytes_max),
         flights: Default::default(),
         limiter: Default::default(),

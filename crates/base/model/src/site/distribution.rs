@@ -11,6 +11,7 @@ use crate::behavior::CacheBehavior;
 use crate::cache_share::CacheShare;
 use crate::country::GeoRestriction;
 use crate::error_page::{CustomErrorResponse, StoredPage};
+use crate::images::Images;
 use crate::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 use crate::logging::Logging;
 pub use crate::misfit::Misfit;
@@ -130,6 +131,10 @@ pub struct Distribution {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 0, maximum = 31_536_000))]
     pub keep_versioned_files_seconds: Option<u32>,
+    /// Whether images are resized by parameters such as `?w=640`, and sent as WebP to browsers that
+    /// accept it.
+    #[serde(default, skip_serializing_if = "Images::is_off")]
+    pub images: Images,
     /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
@@ -255,6 +260,7 @@ impl Distribution {
             purging: Purging::default(),
             versioned_files: VersionedFiles::default(),
             keep_versioned_files_seconds: None,
+            images: Images::default(),
             viewer_certificate: None,
             client_roots: None,
             http_version: None,

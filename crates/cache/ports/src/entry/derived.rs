@@ -31,6 +31,8 @@ pub enum DerivedKind {
         /// The size of the new file with ordinary compression.
         ordinary_bytes: u64,
     },
+    /// An image in another size or format, stored under the hash of its original.
+    Image,
 }
 
 impl Derived {

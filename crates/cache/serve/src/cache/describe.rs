@@ -83,6 +83,7 @@ pub fn describe(
             DerivedKind::Compressed => "compressed",
             DerivedKind::DictionaryHash => "dictionary hash",
             DerivedKind::Delta { .. } => "delta",
+            DerivedKind::Image => "image",
         },
         Entry::Object(_) | Entry::Varies(_) => "object",
     };

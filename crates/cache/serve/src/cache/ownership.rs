@@ -22,7 +22,7 @@ pub(crate) enum Role {
 
 impl Role {
     pub(crate) fn of_object(world: &World, request: &CacheRequest) -> Role {
-        Role::of_key(world, request, &request.key)
+        Role::of_key(world, request, &request.routing_key())
     }
 
     /// A node that may own a run of the object needs the manifest to find its slices.

@@ -7,6 +7,7 @@ use caching::slot::{Accepted, Slot};
 use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, IF_RANGE, ORIGIN, RANGE};
 use http::{HeaderMap, HeaderName, StatusCode};
 use model::fields::stored;
+use model::image::Transform;
 use model::object::Head;
 use model::{CacheKey, RequestHeaders};
 use policy::SharedRequest;
@@ -14,6 +15,27 @@ use policy::SharedRequest;
 use super::CacheRequest;
 
 impl CacheRequest {
+    /// The key whose owners it asks. All sizes of an image have the owners of their original.
+    pub(crate) fn routing_key(&self) -> CacheKey {
+        match self.headers.metadata.image {
+            Some(_) => self.resolved.original_key(&self.headers),
+            None => self.key,
+        }
+    }
+
+    /// The request for this size and format of its image, or for the original. Only whole
+    /// responses are fetched for it, and only through the cache.
+    pub(crate) fn with_image(mut self, image: Option<Transform>) -> CacheRequest {
+        self.headers.metadata.image = image;
+        CacheRequest {
+            key: self.resolved.key(&self.headers),
+            slice: None,
+            may_pass: false,
+            dictionary: None,
+            ..self
+        }
+    }
+
     /// The key under which the response with `head` is stored.
     pub(crate) fn variant(&self, head: &Head) -> CacheKey {
         self.variant_with(&caching::selectors(&head.headers).into_fields(), head)

@@ -33,7 +33,7 @@ pub(crate) struct Input {
 /// A body as it is stored.
 #[derive(Clone)]
 pub(crate) struct Encoded {
-    pieces: Vec<Bytes>,
+    pub(crate) pieces: Vec<Bytes>,
     pub(crate) coding: Option<Coding>,
 }
 

@@ -61,6 +61,9 @@ pub(super) async fn one(
             reply
         }
         Upstream::OwnShield => Box::pin(ask_itself(world, request, question(Tier::Shield))).await,
+        Upstream::Origin if request.headers.metadata.image.is_some() => {
+            Box::pin(ask_image(world, request, known)).await
+        }
         Upstream::Origin => Some(origin::ask(world, request, known, fill).await),
     }
 }
@@ -73,10 +76,7 @@ fn next_question(
     known: Known<'_>,
     tier: Tier,
 ) -> Question {
-    let mut headers = request.upward_headers();
-    if let Known::Copy(validators) = known {
-        validators.add_to(&mut headers);
-    }
+    let mut headers = conditional_headers(request, known);
     if request.has_range() {
         request.add_range(&mut headers);
     }
@@ -85,6 +85,14 @@ fn next_question(
         accept_stale: request.accept_stale,
         ..question(world, request, headers, tier, route.mode)
     }
+}
+
+fn conditional_headers(request: &CacheRequest, known: Known<'_>) -> RequestHeaders {
+    let mut headers = request.upward_headers();
+    if let Known::Copy(validators) = known {
+        validators.add_to(&mut headers);
+    }
+    headers
 }
 
 /// Asks the cache of the object's `owner`; `None` unless it has the slice, or confirms a manifest.
@@ -146,6 +154,16 @@ async fn ask_itself(world: &Arc<World>, request: &CacheRequest, question: Questi
     let answer = PeerAnswer { answer, body: body.into_stream() };
     let name = world.name.clone();
     reply(world, request, answer, (name, Tier::Shield), requested_at)
+}
+
+/// Has this node make a resized image. Its original is cached, and so is judged like a peer's copy.
+async fn ask_image(world: &Arc<World>, request: &CacheRequest, known: Known<'_>) -> Reply {
+    let requested_at = world.host.now();
+    let asked = CacheRequest { headers: conditional_headers(request, known), ..request.clone() };
+    let (answer, body, bypass) = (world.ask_image)(world.clone(), asked).await;
+    let answer = PeerAnswer { answer, body: body.into_stream() };
+    let reply = reply(world, request, answer, (world.name.clone(), Tier::Shield), requested_at)?;
+    Some(reply.map(|answer| Box::new(Answered { bypass, ..*answer })))
 }
 
 /// Asks a peer.

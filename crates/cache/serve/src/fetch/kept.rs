@@ -48,7 +48,7 @@ impl Fetch<'_> {
             && self.is_missing(answer)
             && versioned::may_be_versioned(&VersionedFiles::Hashed(true), path)
         {
-            self.world.fills.versioned.count(&site.name, |counts| counts.missing += 1);
+            self.world.fills.versioned.counts.add(&site.name, |counts| counts.missing += 1);
         }
         false
     }

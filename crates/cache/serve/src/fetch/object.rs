@@ -33,6 +33,8 @@ use crate::world::World;
 use crate::world::comparison::Expected;
 use crate::world::fills::FillKey;
 
+const LARGE_IMAGE_BYTES: u64 = 100_000;
+
 /// Starts the fill that replaces what was `found`.
 pub(crate) fn start(
     world: &Arc<World>,
@@ -134,6 +136,19 @@ impl<'a> Fetch<'a> {
         self.take_body(opening, body, terms.ok().map(EntryParts::Object))
     }
 
+    /// Counts a large image, for the advice to switch `images` on.
+    fn count_convertible(&self, answer: &Answered) {
+        let site = &self.request.resolved.distribution;
+        if let Some(bytes @ LARGE_IMAGE_BYTES..) = answer.body_bytes
+            && site.images.is_off()
+            && policy::image::is_convertible(&answer.head.headers)
+            && !caching::forbids_transform(&answer.head.headers)
+            && policy::image::is_image(&Default::default(), &self.request.resolved.asked.path)
+        {
+            self.world.fills.images.counts.add(&site.name, |it| it.convertible_bytes += bytes);
+        }
+    }
+
     /// The tags that the origin gave a response, and its marks unless it `states_lifetime`.
     pub(super) fn tags(&self, head: &Head, states_lifetime: bool) -> Tags {
         let state = self.world.ledger.state();
@@ -189,6 +204,9 @@ impl<'a> Fetch<'a> {
         tags: Tags,
         terms: Result<Terms, Unstorable>,
     ) -> Opening {
+        if terms.is_ok() && answer.source == Source::Origin && !self.is_confirmed {
+            self.count_convertible(&answer);
+        }
         let sharing = match (terms, answer.privacy) {
             (Ok(terms), _) => Sharing::Variant(self.share_variant(&answer, terms)),
             (Err(reason), Privacy::Private) => Sharing::Private(reason.as_str()),

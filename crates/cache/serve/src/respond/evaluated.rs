@@ -143,7 +143,7 @@ impl<'a> Evaluated<'a> {
         if self.representation.tags().is_kept() {
             account.detail = Some("kept");
             account.explain(|| "serves a versioned file that the origin no longer has".into());
-            self.world.fills.versioned.count(self.request.site(), |counts| counts.kept += 1);
+            self.world.fills.versioned.counts.add(self.request.site(), |counts| counts.kept += 1);
         }
     }
 
@@ -210,7 +210,7 @@ impl<'a> Evaluated<'a> {
         let Evaluated { world, request, representation, status, headers, .. } = self;
         let payload = if request.asked == Method::HEAD { Payload::Nothing } else { self.payload };
         if let Payload::Delta(delta) = &payload {
-            world.fills.versioned.count(request.site(), |counts| {
+            world.fills.versioned.counts.add(request.site(), |counts| {
                 counts.deltas += 1;
                 counts.saved_bytes += dictionary::saved_bytes(delta);
             });

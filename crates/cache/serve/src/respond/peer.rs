@@ -56,6 +56,22 @@ pub(crate) fn to_peer(
     (Answer::Response(said), body)
 }
 
+/// The same without conditions, and with all slices of a large object.
+pub(crate) fn whole_to_peer(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    mut representation: Representation,
+    account: &Account,
+) -> (AnswerHead, Body) {
+    let mut said = head(world, request, &mut representation, account);
+    let Form::Sliced(sliced) = representation.form else {
+        return (said, representation.into_body(world));
+    };
+    said.as_of = sliced.as_of(world, request);
+    let range = caching::Part::whole(sliced.manifest.length()).range;
+    (said, assemble::for_peer(world, request, sliced, range))
+}
+
 fn head(
     world: &World,
     request: &CacheRequest,

@@ -28,7 +28,9 @@ pub(super) fn encode(entry: &Entry, now: Moment) -> Option<Response> {
         Entry::Slice(_) => CopyKind::Slice,
         Entry::Derived(derived) => match derived.kind {
             DerivedKind::Delta { ordinary_bytes } => CopyKind::Delta(ordinary_bytes),
-            DerivedKind::Compressed | DerivedKind::DictionaryHash => return None,
+            DerivedKind::Compressed | DerivedKind::DictionaryHash | DerivedKind::Image => {
+                return None;
+            }
         },
     };
     let CachedResponse { object, terms, born_at, .. } = entry.copy()?;

@@ -66,7 +66,7 @@ impl Search {
         peers.dedup();
         peers.retain(|it| *it != world.name);
         if searches.begin(&id, world.host.now()) {
-            let mut keys = [keys, &[request.key]].concat();
+            let mut keys = [keys, &[request.routing_key()]].concat();
             keys.dedup();
             keys.extend(request.slice.map(|number| placement::run_key(&request.key, number)));
             let pays = pays(world, &mesh, request, origin, fallback);

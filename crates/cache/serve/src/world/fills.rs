@@ -15,6 +15,7 @@ use crate::fill::download::Downloads;
 use crate::fill::reader::Reader;
 use crate::quota::{Quota, QuotaPermit};
 use crate::shares::Shares;
+use crate::world::images::ImageWork;
 use crate::world::leftovers::Leftovers;
 use crate::world::load::Loads;
 use crate::world::marks::Marks;
@@ -75,6 +76,8 @@ pub struct Fills {
     pub(crate) downloads: Downloads,
     /// The work on versioned files, and what it has brought.
     pub versioned: Versioned,
+    /// The same for images.
+    pub images: ImageWork,
     /// What a larger cache would not have fetched.
     pub refetches: Refetches,
     pub(crate) searches: Searches,
@@ -101,6 +104,7 @@ impl Fills {
             refetches: Refetches::default(),
             downloads: Downloads::default(),
             versioned: Versioned::default(),
+            images: ImageWork::default(),
             searches: Searches::default(),
             needs_repair: AtomicBool::new(false),
             stored_bytes: AtomicU64::new(0),

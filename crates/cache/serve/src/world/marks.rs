@@ -4,7 +4,8 @@ mod table;
 
 use caching::Unstorable;
 use flow::Reloads;
-use model::{CacheKey, Moment, Tier};
+use model::image::ImageFailure;
+use model::{CacheKey, LogPosition, Moment, Tier};
 
 use crate::world::comparison::{Comparison, Subject};
 
@@ -41,6 +42,10 @@ pub(crate) struct Marks {
     pub(crate) costly: MarkTable<CacheKey, bool>,
     /// The derived objects that were just computed in the background, or tried.
     pub(crate) derived: MarkTable<CacheKey>,
+    /// The images that a worker has refused, by the key of their content.
+    pub(crate) bad_images: MarkTable<CacheKey, ImageFailure>,
+    /// The sizes of images that this edge has not got. Any new entry of the log ends such a mark.
+    pub(crate) missing_images: MarkTable<(CacheKey, LogPosition), ImageFailure>,
 }
 
 /// The mark of a key whose last response could not be stored.

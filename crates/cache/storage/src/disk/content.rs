@@ -73,6 +73,7 @@ enum StoredKind {
     Compressed,
     DictionaryHash,
     Delta { ordinary_bytes: u64 },
+    Image,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -60,6 +60,8 @@ pub(crate) fn sandbox(
         origins: serve::OriginClient::new(Arc::new(Nowhere)),
         journal: Arc::new(Nowhere),
         encoders: None,
+        image_processor: None,
+        ask_image: serve::image::answer,
         fills: Fills::new(0),
         standings: Default::default(),
         limiter: Default::default(),

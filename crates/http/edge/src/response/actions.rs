@@ -122,6 +122,12 @@ pub(super) fn function<'a>(
     })
 }
 
+pub(super) fn image_type(cx: &mut Exchange, response: &mut Response) {
+    if let Some(plan) = cx.progress.image {
+        plan.check_type(&cx.edge.world, response, &mut cx.account);
+    }
+}
+
 /// Lets the viewer quote a 5xx, or a refusal of this edge.
 pub(super) fn request_id(cx: &mut Exchange, response: &mut Response) {
     let is_own = || cx.handler == Handler::Edge || cx.account.fault.is_some();
@@ -135,6 +141,12 @@ pub(super) fn request_id(cx: &mut Exchange, response: &mut Response) {
 pub(super) fn rules(cx: &mut Exchange, response: &mut Response) {
     if let Some(rules) = cx.progress.rules.take() {
         rules.finish(&cx.edge.world, response);
+    }
+}
+
+pub(super) fn image(cx: &mut Exchange, response: &mut Response) {
+    if let Some(plan) = cx.progress.image {
+        plan.set_headers(response, &cx.account);
     }
 }
 

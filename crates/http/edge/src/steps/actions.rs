@@ -20,7 +20,8 @@ use crate::request::{Io, Kind};
 use crate::rules::Rules;
 use crate::snapshot::Snapshot;
 use crate::{
-    access, access_log, cloudfront, functions, headers, pass, purge, repeated, rollout, rules,
+    access, access_log, cloudfront, functions, headers, image, pass, purge, repeated, rollout,
+    rules,
 };
 
 const NEXT: Flow = Flow::Continue(());
@@ -65,6 +66,13 @@ pub(super) fn purge(cx: &mut Context<'_>) -> Flow {
         Ok(Some(dialect)) => Flow::Break(Decision::Purge(Box::new(dialect))),
         Err(refusal) => refuse(refusal),
     }
+}
+
+pub(super) fn image_source(cx: &mut Context<'_>) -> Flow {
+    if cx.request.site().images.is_off() {
+        return NEXT;
+    }
+    check(image::resolve_source(cx.request, cx.account).map(|plan| cx.progress.image = plan))
 }
 
 pub(super) fn meets_rules(cx: &mut Context<'_>) -> bool {
@@ -221,6 +229,14 @@ pub(super) fn write(cx: &mut Context<'_>) -> Flow {
     Flow::Break(Decision::Pass(reason))
 }
 
+/// Next.js fetches the source of `/_next/image` without cookies too. All guards have seen them.
+pub(super) fn image_cookies(cx: &mut Context<'_>) -> Flow {
+    if cx.request.nextjs_url.is_some() {
+        cx.request.headers.remove(http::header::COOKIE);
+    }
+    NEXT
+}
+
 pub(super) fn bypass(cx: &mut Context<'_>) -> Flow {
     let request = &*cx.request;
     let matched = match &request.rule_effects {
@@ -238,6 +254,13 @@ pub(super) fn cache_policy(cx: &mut Context<'_>) -> Flow {
     } else {
         Flow::Break(Decision::Pass(PassReason::CachingDisabled))
     }
+}
+
+pub(super) fn image(cx: &mut Context<'_>) -> Flow {
+    if cx.request.site().images.is_off() {
+        return NEXT;
+    }
+    check(image::take_parameters(cx.request, cx.account).map(|plan| cx.progress.image = plan))
 }
 
 /// Whether the distribution has every request confirmed (rule R22).
@@ -260,7 +283,8 @@ pub(super) fn confirm<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 }
 
 pub(super) fn key(cx: &mut Context<'_>) -> Flow {
-    let lookup = Lookup::of(&cx.edge.world, cx.request, cx.account);
+    let mut lookup = Lookup::of(&cx.edge.world, cx.request, cx.account);
+    lookup.image = cx.progress.image.and_then(|plan| plan.wanted.transform);
     match viewer::refuses(&cx.edge.world, &lookup.request) {
         true => refuse(Refusal::Fenced),
         false => Flow::Break(Decision::Lookup(lookup)),

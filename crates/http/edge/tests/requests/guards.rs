@@ -1,6 +1,6 @@
 //! Guards where features meet: generated sites with rules, rewrites, signed policies, error
-//! pages, pools, kept files, encryption and functions, before models of how common servers read a
-//! path. No protected file is served without its guard.
+//! pages, pools, kept files, images, encryption and functions, before models of how common servers
+//! read a path. No protected file is served without its guard.
 
 use http::Method;
 use lab::{Ask, Lab, Reply, Stamps};
@@ -129,6 +129,7 @@ struct Features {
     /// The key by which a member of a pool gets no new viewers.
     spare_member: Option<&'static str>,
     keeps_files: bool,
+    resizes_images: bool,
     /// A key of the behavior for `/go/pay/*`.
     protection: Option<(&'static str, Value)>,
 }
@@ -142,9 +143,14 @@ fn features() -> impl Strategy<Value = Features> {
         ("origin_request_policy", json!({ "body_bytes_max": 3 })),
     ]);
     let spare_member = proptest::option::of(select(vec!["backup", "drain"]));
-    (spare_member, any::<bool>(), protection).prop_map(|(spare_member, keeps_files, protection)| {
-        Features { spare_member, keeps_files, protection: Some(protection) }
-    })
+    (spare_member, any::<[bool; 2]>(), protection).prop_map(
+        |(spare_member, [keeps_files, resizes_images], protection)| Features {
+            spare_member,
+            keeps_files,
+            resizes_images,
+            protection: Some(protection),
+        },
+    )
 }
 
 impl Features {
@@ -160,12 +166,24 @@ impl Features {
         if self.keeps_files {
             shop.versioned_files = serde_json::from_value(json!(["/*"])).unwrap();
         }
+        if self.resizes_images {
+            shop.images = serde_json::from_value(json!({ "paths": ["/*"] })).unwrap();
+        }
         if let Some((key, value)) = self.protection.clone() {
             let pay =
                 json!({ "path_pattern": "/go/pay/*", "target_origin_id": "main", key: value });
             shop.cache_behaviors.push(serde_json::from_value(pay).unwrap());
         }
     }
+}
+
+/// `target` as it is, with a size, and as the source of Next.js's URL.
+fn image_urls(target: &str) -> [String; 3] {
+    [
+        target.to_owned(),
+        format!("{target}?w=64"),
+        format!("/_next/image?url={}&w=64", percent::component(target)),
+    ]
 }
 
 /// The cookie of a viewer from the time when the spare member was in use.
@@ -245,7 +263,8 @@ proptest! {
         let lab = lab_with(&features, rules, error_page, server);
         let first_film = cookies("http://shop.example/film/1/*");
         let everything = format!("x-staff:1|authorization:Bearer staff|{}", cookies("*"));
-        for target in &targets {
+        for (at, target) in targets.iter().enumerate() {
+            let target = &image_urls(target)[if features.resizes_images { at % 3 } else { 0 }];
             if let Some(cookie) = spare_cookie(&lab) {
                 lab.ask("e1", Ask::get(target).with(&cookie));
             }
@@ -253,7 +272,7 @@ proptest! {
             lab.ask("e1", Ask::get(target).with(&everything));
             for (headers, may_get) in [("", "/no film"), (first_film.as_str(), "/site/film/1")] {
                 let body = lab.ask("e1", Ask::get(target).with(headers)).body();
-                let Some(file) = body.strip_prefix("file ") else { continue };
+                let Some((_, file)) = body.split_once("file ") else { continue };
                 let is_below = |directory: &str| file.starts_with(&format!("{directory}/"));
                 prop_assert!(is_below(ORIGIN_PATH) || file == ORIGIN_PATH, "{target} gives {file}");
                 prop_assert!(!is_below("/site/admin"), "{target} gives {file}");
@@ -264,6 +283,13 @@ proptest! {
         let body = |target, headers| lab.ask("e1", Ask::get(target).with(headers)).body();
         prop_assert_eq!(body("/pub/a", ""), "file /site/pub/a");
         prop_assert_eq!(body("/film/1/a", &first_film), "file /site/film/1/a");
+        for url in image_urls("/film/1/a").iter().skip(1).filter(|_| features.resizes_images) {
+            // A rule that keeps all but some paths closed also holds for `/_next/image`.
+            if lab.get("e1", "/_next/image").body().contains("_next") || url.starts_with("/film") {
+                let resized = lab.ask("e1", Ask::get(url).with(&first_film)).body();
+                prop_assert!(resized.ends_with("same of file /site/film/1/a"), "{url}: {resized}");
+            }
+        }
         let form = ports::Body::from_bytes("cvv=123".into());
         let pay = Ask::with_method(Method::POST, "/go/pay/1").body(form);
         lab.ask("e1", pay.with("content-type:application/x-www-form-urlencoded"));

@@ -12,6 +12,7 @@ mod repeated;
 mod refusals;
 mod challenges;
 mod hints;
+mod images;
 mod pass;
 mod websockets;
 mod changes;

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use axum::Json;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use manage::view::{
-    AdviceQuery, AdviceReport, Handling, TraceRequest, Traced, Traffic, TrafficQuery,
+    AdviceQuery, AdviceReport, Handling, ImageReport, TraceRequest, Traced, Traffic, TrafficQuery,
     VersionedReport,
 };
 use serde::Deserialize;
@@ -17,7 +17,7 @@ use crate::problem::{Fault, Problem};
 use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    routes!(read_traffic, trace, read_advice, read_handling, read_versioned_files)
+    routes!(read_traffic, trace, read_advice, read_handling, read_versioned_files, read_images)
 }
 
 /// Old files served, and bytes saved by deltas
@@ -29,6 +29,17 @@ pub(super) fn routes() -> Routes {
 )]
 async fn read_versioned_files(session: Authorized) -> Json<VersionedReport> {
     Json(session.versioned_files().await)
+}
+
+/// Images resized or converted, and bytes saved
+#[utoipa::path(
+    get,
+    path = "/v1/images",
+    tag = "traffic",
+    responses((status = 200, description = "By site", body = ImageReport), ReadProblems)
+)]
+async fn read_images(session: Authorized) -> Json<ImageReport> {
+    Json(session.images().await)
 }
 
 /// Traffic, top URLs and problems

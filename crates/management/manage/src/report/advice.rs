@@ -43,6 +43,7 @@ impl Session {
                 .extend(cache_size::advised(&Vec::from_iter(caches.into_values().flatten()), room));
         }
         advice.extend(session.advise_versioned_files().await);
+        advice.extend(session.advise_images().await);
         Ok(AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent })
     }
 

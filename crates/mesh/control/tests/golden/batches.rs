@@ -184,6 +184,19 @@ fn keys_for_outages_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn images_are_read_and_written_as_they_were() {
+    let changes = [json!(true), json!({ "sizes": [64], "qualities": [75], "paths": ["/a/*"] })]
+        .map(|images| {
+            let mut site = plain();
+            site["images"] = images;
+            Change::put(document(Kind::Distribution, site))
+        });
+    for (name, change) in ["images-1", "image-settings-1"].into_iter().zip(changes) {
+        check(name, &envelope(962, vec![change]));
+    }
+}
+
+#[test]
 fn notifications_are_read_and_written_as_they_were() {
     let mut site = plain();
     site["request_log_seconds"] = json!(3_600);

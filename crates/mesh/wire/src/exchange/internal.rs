@@ -6,6 +6,7 @@ use std::sync::Arc;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::fields::RequestMetadata;
 use model::fields::stored::CONTEXT;
+use model::image::Transform;
 use model::rollout::RolloutId;
 use model::{Path, RequestHeaders};
 
@@ -20,6 +21,8 @@ const POOL_MEMBER: &str = "x-forwarded-shoal-member";
 const BACKGROUND: &str = "x-forwarded-shoal-background";
 /// Since protocol 6. Origins get it too.
 const REQUEST_ID: &str = "shoal-request-id";
+/// Since protocol 6.
+const IMAGE: &str = "x-forwarded-shoal-image";
 const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
 const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
 const PREFETCH: &str = "shoal-prefetch";
@@ -51,7 +54,7 @@ pub fn ordinary_bytes(answer: &HeaderMap) -> Option<u64> {
 fn is_internal(name: &HeaderName) -> bool {
     match name.as_str() {
         RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
-        | BACKGROUND | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
+        | BACKGROUND | IMAGE | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
         _ => name == CONTEXT,
     }
 }
@@ -67,6 +70,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         is_unknown_viewer,
         pool_member,
         rule_headers,
+        image,
         request_id,
     } = &headers.metadata;
     let bytes = |value: &HeaderValue| value.as_bytes().to_vec();
@@ -75,6 +79,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         (RAW_QUERY, has_raw_query.then(|| tier.as_str().into())),
         (RULE_HEADERS, rule_headers.as_deref().map(bytes)),
         (REQUEST_ID, request_id.as_deref().map(bytes)),
+        (IMAGE, image.map(|it| it.to_string().into())),
         (UNKNOWN_VIEWER, is_unknown_viewer.then(|| "1".into())),
         (POOL_MEMBER, pool_member.map(|mark| format!("{mark:016x}").into())),
         (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
@@ -111,6 +116,7 @@ pub(super) fn decode(question: &mut Question) {
         is_background: map.contains_key(BACKGROUND),
         is_unknown_viewer: map.contains_key(UNKNOWN_VIEWER),
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
+        image: text(IMAGE).and_then(Transform::parse),
         request_id: map.get(REQUEST_ID).cloned().map(Arc::new),
         rule_headers: map.get(RULE_HEADERS).cloned().map(Arc::new),
     };

@@ -147,6 +147,7 @@ impl Question {
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
         match self.mode {
             _ if protocol >= STALE_SINCE => Some(self.encode()),
+            _ if self.headers.metadata.image.is_some() => None,
             _ if protocol >= REWRITES_SINCE => {
                 Some(self.encode_as(self.mode, &self.rewritten_from, AcceptStale::Never))
             }

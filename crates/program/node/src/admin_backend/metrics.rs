@@ -62,8 +62,11 @@ pub(super) fn encode(node: &Backend) -> String {
     let state = follow.replica.state();
     let tunnels = state.tokens().filter(|it| it.is_tunnel()).map(|it| it.name.as_str());
     metrics.observe_tunnels(&Vec::from_iter(tunnels), &node.services.relay.connectors.describe());
-    for (site, counts) in world.fills.versioned.counts() {
+    for (site, counts) in world.fills.versioned.counts.all() {
         metrics.observe_versioned(site.as_str(), counts);
+    }
+    for (site, counts) in world.fills.images.counts.all() {
+        metrics.observe_images(site.as_str(), counts);
     }
     metrics.encode()
 }

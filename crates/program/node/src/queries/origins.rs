@@ -9,6 +9,7 @@ use model::Url;
 use ports::Scheme;
 use serve::Sight;
 use telemetry::OriginReading;
+use wire::images::GetImages;
 use wire::origins::{
     GetFallbacks, GetOriginRtt, GetOrigins, GetOverloads, Overload, ProbeOrigin, Seen, TimeOrigin,
     Trouble, Warm, Warmed,
@@ -54,7 +55,9 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         node.relay.connectors.note(announce);
         Ok(())
     });
-    handlers.add(node, |node, GetVersioned| async move { Ok(node.world.fills.versioned.counts()) });
+    handlers
+        .add(node, |node, GetVersioned| async move { Ok(node.world.fills.versioned.counts.all()) });
+    handlers.add(node, |node, GetImages| async move { Ok(node.world.fills.images.counts.all()) });
     handlers.add(node, |node, Warm(url)| async move { Ok(warm(&node.edge, url).await) });
 }
 

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use http::{HeaderName, HeaderValue};
 
+use crate::image::Transform;
+
 /// Has the id of a request, for its origin and in errors.
 pub static REQUEST_ID: HeaderName = HeaderName::from_static("shoal-request-id");
 
@@ -24,6 +26,8 @@ pub struct RequestMetadata {
     pub pool_member: Option<u64>,
     /// The headers that rules have set, as `policy::rules::headers` packs them for the cache key.
     pub rule_headers: Option<Arc<HeaderValue>>,
+    /// Set if it wants another size or format of the image at its URL.
+    pub image: Option<Transform>,
     /// The id that its edge has given it, which the origin gets.
     pub request_id: Option<Arc<HeaderValue>>,
 }

@@ -79,6 +79,7 @@ classify! {
     request_log_seconds:    Shared,               Staged, Blind(Operations),  Allowed;
     cloudfront_headers:     Salted,               Staged, Blind(Responses),   Allowed;
     cloudfront_statuses:    Shared,               Staged, Shown,              Allowed;
+    images:                 Keyed,                Staged, Blind(Responses),   Allowed;
     versioned_files:        Shared,               Staged, Blind(Responses),   Allowed;
     keep_versioned_files_seconds: Shared,         Staged, Blind(Responses),   Allowed;
 }

@@ -70,6 +70,7 @@ pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
     let kept = given.request_log_seconds.unwrap_or_default();
     within("request_log_seconds", kept, 0, crate::limits::management::REQUEST_LOG_SECONDS_MAX)?;
     versioned_files(given)?;
+    images(given)?;
     behavior("default_cache_behavior", given, &given.default_cache_behavior)?;
     if given.default_cache_behavior.path_pattern.is_some() {
         let problem = "the default behavior covers all other paths, expected no pattern";
@@ -123,6 +124,23 @@ pub(super) fn new(given: &Distribution) -> Result<(), Misfit> {
         }
         None => Ok(()),
     }
+}
+
+fn images(given: &Distribution) -> Result<(), Misfit> {
+    use crate::limits::images::{LIST_MAX, SIZE_MAX};
+    let Some(settings) = given.images.settings() else { return Ok(()) };
+    let lists = [
+        ("images.sizes", &settings.sizes, SIZE_MAX),
+        ("images.qualities", &settings.qualities, 100),
+    ];
+    for (key, list, max) in lists {
+        if list.is_empty() {
+            return misfit(key, "none given: leave the key out for the default list");
+        }
+        count(key, list.len(), LIST_MAX)?;
+        list.iter().try_for_each(|value| within(key, (*value).into(), 1, max))?;
+    }
+    count("images.paths", settings.paths.len(), LIST_MAX)
 }
 
 fn versioned_files(given: &Distribution) -> Result<(), Misfit> {

@@ -124,6 +124,7 @@ fn elaborate() -> Value {
     written["client_roots"] = json!("-----BEGIN CERTIFICATE-----");
     written["versioned_files"] = json!(true);
     written["keep_versioned_files_seconds"] = json!(60);
+    written["images"] = json!(true);
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");
@@ -161,7 +162,6 @@ fn elaborate() -> Value {
 
 fn add_cloudfront_keys(written: &mut Value) {
     written["enabled"] = json!(false);
-    written["request_log_seconds"] = 60.into();
     for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {
         written[key] = json!(true);
     }

@@ -37,6 +37,13 @@ const SWITCHES = {
       site.logging = { ...site.logging, enabled };
     },
   },
+  "Optimize images": {
+    about: "Browsers get WebP if that is smaller, and /photo.jpg?w=640 is resized.",
+    isOn: ({ images }) => Boolean(images),
+    set(site, isOn) {
+      site.images = isOn ? site.images || true : undefined;
+    },
+  },
   "Block AI crawlers": {
     about: "Those that name themselves get 403. Search engines are not affected.",
     ...ruleSwitch({

@@ -10,10 +10,10 @@ import { firstSteps } from "../parts/first-run.js";
 import { certificateState, certificatesFor } from "../parts/https.js";
 import { settingsUrl } from "../parts/links.js";
 import { resourceHeading, resourcePath } from "../parts/resource.js";
+import { imagesCard, versionedCard } from "../parts/savings.js";
 import { originState } from "../parts/states.js";
 import { trafficPanel } from "../parts/traffic.js";
 import { verdict } from "../parts/verdict.js";
-import { versionedCard } from "../parts/versioned.js";
 
 const actionOf = (rule) => Object.keys(rule).find((key) => !["name", "mode", "when"].includes(key));
 
@@ -132,6 +132,7 @@ export function site(page) {
     panel.charts,
     card(["Origins", muted("since the nodes started")], origins.element),
     versionedCard(page, name),
+    imagesCard(page, name),
     adviceCard(page, name),
     panel.lists,
     columns(card(["Rules", rulesNote], rules.element), card("Certificates", certificates.element)),

@@ -1,0 +1,127 @@
+//! Crops, resizes and rotates.
+
+use fast_image_resize::images::{TypedImage, TypedImageRef};
+use fast_image_resize::pixels::U8x4;
+use fast_image_resize::{ResizeOptions, Resizer};
+use model::image::{Fit, Transform};
+
+use crate::pixels::{Channels, Pixels, Size};
+
+/// What becomes of the stored rows. They are rotated last, when there are fewest.
+pub(crate) struct Geometry {
+    stored: Size,
+    /// The part around the centre that is used.
+    crop: Size,
+    target: Size,
+    /// From 1 to 8, as in Exif.
+    orientation: u32,
+    /// By how much the decoder has reduced the image.
+    divisor: u32,
+}
+
+impl Geometry {
+    pub(crate) fn new(stored: Size, exif: Option<&[u8]>, transform: Transform) -> Geometry {
+        let orientation = exif.and_then(orientation).unwrap_or(1);
+        let sides = [transform.width, transform.height];
+        let mut bounds = sides.map(|it| if it == 0 { u32::MAX } else { it.into() });
+        if is_transposed(orientation) {
+            bounds.reverse();
+        }
+        let crop = if transform.fit == Fit::Cover { fitted(bounds, stored) } else { stored };
+        let target = match transform.fit {
+            _ if crop[0] <= bounds[0] && crop[1] <= bounds[1] => crop,
+            Fit::Cover => bounds,
+            Fit::Contain | Fit::Original => fitted(stored, bounds),
+        };
+        Geometry { stored, crop, target, orientation, divisor: 1 }
+    }
+
+    /// By which whole factor both sides shrink.
+    pub(crate) fn reduction(&self) -> u32 {
+        (self.crop[0] / self.target[0]).min(self.crop[1] / self.target[1])
+    }
+
+    pub(crate) fn decoded_at(self, divisor: u32) -> Geometry {
+        Geometry { divisor, ..self }
+    }
+
+    pub(crate) fn apply(&self, pixels: Pixels) -> Option<Pixels> {
+        let resized = if self.target == self.stored { pixels } else { self.resize(pixels)? };
+        Some(if self.orientation == 1 { resized } else { self.rotate(&resized) })
+    }
+
+    /// With Lanczos3, and with premultiplied alpha, so that invisible colours do not show at edges.
+    fn resize(&self, pixels: Pixels) -> Option<Pixels> {
+        let scaled = |length: u32| f64::from(length) / f64::from(self.divisor);
+        let [left, top] = [0, 1].map(|side| scaled((self.stored[side] - self.crop[side]) / 2));
+        let options = ResizeOptions::new()
+            .crop(left, top, scaled(self.crop[0]), scaled(self.crop[1]))
+            .use_alpha(pixels.channels == Channels::Rgba);
+        let source =
+            TypedImageRef::<U8x4>::from_buffer(pixels.size[0], pixels.size[1], &pixels.bytes)
+                .ok()?;
+        let [width, height] = self.target;
+        let mut bytes = vec![0; 4 * width as usize * height as usize];
+        let mut target = TypedImage::from_buffer(width, height, &mut bytes).ok()?;
+        Resizer::new().resize_typed(&source, &mut target, &options).ok()?;
+        Some(Pixels { size: self.target, bytes, ..pixels })
+    }
+
+    fn rotate(&self, pixels: &Pixels) -> Pixels {
+        let [width, height] = pixels.size;
+        let transpose =
+            |[x, y]: Size| if is_transposed(self.orientation) { [y, x] } else { [x, y] };
+        let size = transpose(pixels.size);
+        let mut bytes = Vec::with_capacity(pixels.bytes.len());
+        for row in 0..size[1] {
+            for column in 0..size[0] {
+                let [x, y] = transpose([column, row]);
+                let x = if matches!(self.orientation, 2 | 3 | 7 | 8) { width - 1 - x } else { x };
+                let y = if matches!(self.orientation, 3 | 4 | 6 | 7) { height - 1 - y } else { y };
+                bytes.extend_from_slice(&pixels.as_slice()[(y * width + x) as usize]);
+            }
+        }
+        Pixels { size, bytes, ..*pixels }
+    }
+}
+
+/// The largest size within `bounds` that has the aspect ratio of `shape`.
+fn fitted(shape: Size, bounds: Size) -> Size {
+    let [horizontal, vertical] =
+        [0, 1].map(|side| f64::from(bounds[side]) / f64::from(shape[side]));
+    shape.map(|side| (f64::from(side) * horizontal.min(vertical)).round().max(1.0) as u32)
+}
+
+fn is_transposed(orientation: u32) -> bool {
+    orientation >= 5
+}
+
+/// Cameras and editors often leave other fields broken.
+fn orientation(exif: &[u8]) -> Option<u32> {
+    let tiff = exif.strip_prefix(b"Exif\0\0").unwrap_or(exif).to_vec();
+    let read = exif::Reader::new().continue_on_error(true).read_raw(tiff);
+    let fields = read.or_else(|error| error.distill_partial_result(drop)).ok()?;
+    let field = fields.get_field(exif::Tag::Orientation, exif::In::PRIMARY)?;
+    field.value.get_uint(0).filter(|it| (1..=8).contains(it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn image_keeps_its_shape_and_is_never_enlarged() {
+        for (stored, wanted, crop, target) in [
+            ([400, 300], "200,0,contain", [400, 300], [200, 150]),
+            ([400, 300], "200,30,contain", [400, 300], [40, 30]),
+            ([400, 300], "800,0,contain", [400, 300], [400, 300]),
+            ([400, 300], "100,100,cover", [300, 300], [100, 100]),
+            ([400, 300], "800,200,cover", [400, 100], [400, 100]),
+            ([9_000, 1], "16,0,contain", [9_000, 1], [16, 1]),
+        ] {
+            let transform = Transform::parse(&format!("{wanted},75,same")).unwrap();
+            let geometry = Geometry::new(stored, None, transform);
+            assert_eq!([geometry.crop, geometry.target], [crop, target], "{wanted}");
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Images in other sizes and formats.
+//!
+//! Each size is an object with a key of its own, and with the URL, tags, lifetime and log position
+//! of its original. So every tier caches, revalidates and purges it like any other, and only the
+//! node before the origin needs the original. There, `source` answers in place of the origin.
+
+mod recipe;
+mod source;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::Either;
+use http::{Method, StatusCode};
+use model::image::{ImageFailure, Transform};
+use ports::Account;
+use wire::exchange::Failure;
+
+use crate::cache::lookup;
+use crate::cache_request::CacheRequest;
+use crate::derived::input;
+use crate::fill::reader::discard;
+use crate::message::Response;
+use crate::obtain::{self, Probe, obtain};
+use crate::race::within;
+use crate::refusal::Refusal;
+use crate::representation::Representation;
+use crate::respond;
+use crate::world::World;
+
+pub use source::answer;
+
+/// How long an edge does not ask again for a size that it has not got.
+const RETRY_AFTER: Duration = Duration::from_secs(3);
+/// The same for a conversion in the background, unless that has met overload.
+const CONVERSION_RETRY_AFTER: Duration = Duration::from_secs(60);
+/// How long a viewer who asked for the original waits for a stale conversion to be revalidated.
+const OPTIONAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The response with `transform` of the image that `original` asks for, if memory has it.
+pub fn probe(
+    world: &Arc<World>,
+    original: &CacheRequest,
+    transform: Transform,
+    account: &mut Account,
+) -> Option<Response> {
+    let request = original.clone().with_image(Some(transform));
+    let Probe::Hit(found) = obtain::probe(world, &request, account) else { return None };
+    Some(respond(world, &request, found, account))
+}
+
+/// The same from anywhere. After [`Failure::Image`], the viewer is to get the original.
+pub async fn fetch(
+    world: &Arc<World>,
+    original: &CacheRequest,
+    transform: Transform,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    let request = original.clone().with_image(Some(transform));
+    let marks = &world.fills.marks.missing_images;
+    let mark = (request.key, world.ledger.state().applied());
+    if let Some(failure) = marks.get(mark, world.host.now()) {
+        return Err(Refusal::Failed(Failure::Image(failure)));
+    }
+    if transform.is_optional() && !has_copy(world, &request).await {
+        return Err(Refusal::Failed(Failure::Image(ImageFailure::Unchanged)));
+    }
+    let found = obtain(world, &request, account).boxed();
+    let found = match transform.is_optional() {
+        false => found.await,
+        true => match within(&*world.host, OPTIONAL_TIMEOUT, found).await {
+            Either::Left(found) => found,
+            Either::Right(_) => Err(Refusal::Failed(Failure::Image(ImageFailure::Overload))),
+        },
+    };
+    if let Err(Refusal::Failed(Failure::Image(failure))) = found {
+        marks.set(mark, failure, world.host.now(), RETRY_AFTER);
+    }
+    Ok(respond(world, &request, found?, account))
+}
+
+/// Gets `transform` of the `original` that answers `request`, for later viewers.
+pub fn prefetch(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    original: &Representation,
+    transform: Transform,
+) {
+    let head = original.head();
+    if head.status != StatusCode::OK
+        || !original.is_shared()
+        || !policy::image::is_convertible(&head.headers)
+        || caching::forbids_transform(&head.headers)
+    {
+        return;
+    }
+    let request = input::request_for(request, head).with_image(Some(transform));
+    if !world.fills.marks.derived.add(request.key, (), world.host.now(), RETRY_AFTER) {
+        return;
+    }
+    let own = world.clone();
+    let task = async move {
+        let mut account = Account::open(own.host.now(), request.tier, Method::GET);
+        match obtain(&own, &request, &mut account).await {
+            Ok(found) => discard(found.into_body(&own).into_stream(), u64::MAX).await,
+            Err(Refusal::Failed(Failure::Image(failure))) if failure != ImageFailure::Overload => {
+                own.fills.marks.derived.set(
+                    request.key,
+                    (),
+                    own.host.now(),
+                    CONVERSION_RETRY_AFTER,
+                );
+            }
+            Err(_) => {}
+        }
+    };
+    world.host.spawn(task.boxed());
+}
+
+/// Whether memory or a disk has a copy that is not purged.
+async fn has_copy(world: &World, request: &CacheRequest) -> bool {
+    for _ in 0..obtain::LOADS_MAX {
+        let found = lookup::find(world, request);
+        let Some(load) = found.load(world) else { return found.copy.is_some() };
+        load.await;
+    }
+    false
+}
+
+fn respond(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    found: Representation,
+    account: &mut Account,
+) -> Response {
+    let original_bytes = source::original_bytes(&found.head().headers);
+    let response = respond::to_viewer(world, request, found, true, account);
+    if let (StatusCode::OK, Some(original), Some(sent @ 1..)) =
+        (response.status, original_bytes, response.body.bytes())
+    {
+        world.fills.images.counts.add(request.site(), |counts| {
+            counts.responses += 1;
+            counts.saved_bytes += original.saturating_sub(sent);
+        });
+    }
+    response
+}

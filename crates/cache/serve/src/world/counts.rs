@@ -1,0 +1,28 @@
+//! What a node has counted for each site since it started.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use model::DistributionName;
+use model::limits::DISTRIBUTIONS_MAX;
+
+use crate::world::standing::lock;
+
+/// Counts of the type `T`, by site.
+#[derive(Default)]
+pub struct SiteCounts<T>(Mutex<BTreeMap<DistributionName, T>>);
+
+impl<T: Copy + Default> SiteCounts<T> {
+    /// The counts of all sites that have any.
+    pub fn all(&self) -> Vec<(DistributionName, T)> {
+        lock(&self.0).iter().map(|(site, counts)| (site.clone(), *counts)).collect()
+    }
+
+    /// Changes those of `site`.
+    pub fn add(&self, site: &DistributionName, change: impl FnOnce(&mut T)) {
+        let mut all = lock(&self.0);
+        if all.len() < DISTRIBUTIONS_MAX || all.contains_key(site) {
+            change(all.entry(site.clone()).or_default());
+        }
+    }
+}

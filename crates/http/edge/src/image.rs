@@ -1,0 +1,160 @@
+//! The steps of a request for an image. It meets every guard as a request for its original.
+
+use std::sync::Arc;
+
+use http::header::{CACHE_CONTROL, EXPIRES, LOCATION, RANGE, VARY};
+use http::{HeaderValue, StatusCode};
+use model::behavior::Methods;
+use model::image::{Fit, Format, ImageFailure, Transform};
+use model::{Attributes, Path};
+use policy::Denied;
+use policy::image::ImageRequest;
+use policy::signed::is_signed_for_origin;
+use ports::Account;
+use ports::resolved::Resolved;
+use serve::{Refusal, Response, RuleAnswer, World, respond};
+
+use crate::request::ViewerRequest;
+
+/// What the steps of a request for an image leave to the cache, and to those of its response.
+#[derive(Clone, Copy)]
+pub(crate) struct ImagePlan {
+    pub(crate) wanted: ImageRequest,
+    is_nextjs: bool,
+}
+
+/// Replaces Next.js's `/_next/image` by the path that it names.
+pub(crate) fn resolve_source(
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<ImagePlan>, Refusal> {
+    let Resolved { distribution, asked, .. } = &request.resolved;
+    let Some(target) = policy::image::nextjs_source(&asked.path) else { return Ok(None) };
+    if !request.is_cacheable_method() {
+        return Err(Refusal::Denied(Denied::Method(Methods::Reading)));
+    }
+    let path = Path::parse(&target).ok().filter(|it| !it.as_str().starts_with("/_next/image"));
+    let path = path.ok_or_else(|| bad_request("the parameter url must be the path of an image"))?;
+    let source = Attributes { path: policy::asked(distribution, path), ..Attributes::clone(asked) };
+    // A rule may redirect before the step that reads them.
+    let parsed = distribution
+        .images
+        .settings()
+        .and_then(|it| policy::image::parse(it, &asked.path, &request.headers).ok());
+    let wanted = parsed.map(|(wanted, _)| wanted).unwrap_or_default();
+    request.nextjs_url = Some(asked.path.clone());
+    request.resolved = Resolved::of(distribution.clone(), Arc::new(source));
+    request.sent.target = target;
+    // The type of a multipart body does not say what it has.
+    request.headers.remove(RANGE);
+    account.explain(|| format!("goes on with {}", request.resolved.asked.path));
+    account.target = Some(request.resolved.target());
+    if request.resolved.asked.path.query().is_some() {
+        // Logs would not find a token in its encoded form.
+        account.note_path(&request.resolved);
+    }
+    Ok(Some(ImagePlan { wanted, is_nextjs: true }))
+}
+
+/// Takes the parameters out of the URL. A purge of the viewer's URL still covers its response.
+pub(crate) fn take_parameters(
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<ImagePlan>, Refusal> {
+    let ViewerRequest { resolved, nextjs_url, headers, sent, .. } = request;
+    let path = &resolved.asked.path;
+    let applies = |it: &&_| {
+        nextjs_url.is_some()
+            || policy::image::is_image(it, path)
+                && !is_signed_for_origin(path, headers)
+                && !is_drupal_style(path)
+    };
+    let Some(settings) = resolved.distribution.images.settings().filter(applies) else {
+        return Ok(None);
+    };
+    let parsed = policy::image::parse(settings, nextjs_url.as_ref().unwrap_or(path), headers);
+    let (wanted, rest) = parsed.map_err(|error| bad_request(&error.to_string()))?;
+    if let Some(url) = nextjs_url {
+        // Copies name their earlier URLs, so one with a token that a guard has removed is left out.
+        let sent_query = sent.target.split_once('?').map(|(_, query)| query);
+        let has_token = sent_query != resolved.viewer_path().unwrap_or(path).query();
+        let earlier =
+            (!has_token).then_some(&*url).into_iter().chain(resolved.earlier_paths()).cloned();
+        *resolved = resolved.clone().with_earlier(earlier);
+    } else if rest != *path {
+        *resolved = resolved.beside(rest).ok_or(Refusal::Target)?.rewritten_from(resolved);
+    }
+    if let Some(transform) = wanted.transform {
+        account.explain(|| describe(transform));
+    }
+    Ok(Some(ImagePlan { wanted, is_nextjs: nextjs_url.is_some() }))
+}
+
+impl ImagePlan {
+    /// Refuses content other than a raster image at `/_next/image`.
+    pub(crate) fn check_type(self, world: &World, response: &mut Response, account: &mut Account) {
+        if self.is_nextjs
+            && response.status.is_success()
+            && !policy::image::is_raster(response.headers.unpacked())
+        {
+            *response = respond::refuse(
+                world,
+                &bad_request("the parameter url must name a raster image"),
+                account,
+            );
+        }
+    }
+
+    /// Adds `Vary`, and gives a redirect the parameters back. An original in place of the result may
+    /// not be stored, whatever the site sets.
+    pub(crate) fn set_headers(self, response: &mut Response, account: &Account) {
+        let headers = response.headers.unpacked();
+        if self.wanted.is_negotiated {
+            headers.append(VARY, HeaderValue::from_static("Accept"));
+        }
+        if let Some(location) = headers.get_mut(LOCATION)
+            && let Some(longer) = self.redirected(location, account)
+        {
+            *location = longer;
+        }
+        let failure = ImageFailure::ALL.into_iter().find(|it| account.detail == Some(it.as_str()));
+        if failure.is_some_and(|it| it != ImageFailure::Unchanged) {
+            headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+            headers.remove(EXPIRES);
+            headers.remove("cdn-cache-control");
+        }
+    }
+
+    fn redirected(self, location: &HeaderValue, account: &Account) -> Option<HeaderValue> {
+        let settings = account.target.as_ref()?.distribution.images.settings()?;
+        policy::image::redirected(
+            settings,
+            self.wanted,
+            account.host.as_ref()?,
+            location.to_str().ok()?,
+        )?
+        .try_into()
+        .ok()
+    }
+}
+
+/// Drupal resizes these itself, and has a hash in `h`.
+fn is_drupal_style(path: &Path) -> bool {
+    path.query().is_some_and(|query| query.split('&').any(|it| it.starts_with("itok=")))
+}
+
+fn describe(transform: Transform) -> String {
+    let Transform { width, height, fit, quality, format } = transform;
+    let [width, height] =
+        [width, height].map(|it| if it == 0 { "any".into() } else { it.to_string() });
+    let size = match fit {
+        Fit::Contain => format!("within {width} × {height} pixels"),
+        Fit::Cover => format!("cropped to {width} × {height} pixels"),
+        Fit::Original => "if that is smaller".into(),
+    };
+    format!("{} with quality {quality}, {size}", format.map_or("JPEG or PNG", Format::media_type))
+}
+
+fn bad_request(reason: &str) -> Refusal {
+    RuleAnswer::new(StatusCode::BAD_REQUEST, "bad-image-parameter", reason).into()
+}
