@@ -119,6 +119,11 @@ class EveryForm:
         self.viewer.gets(403 if n == 1 else 200, "/", agent)
         return self.gives(200, "/robots.txt", agent)
 
+    def step_images(self, n):
+        self.switch("Optimize images", n == 1)
+        self.viewer.gets(400 if n == 1 else 200, "/a.jpg?w=wide")
+        return self.gives(200, "/")
+
     def step_access_logs(self, n):
         def is_logged():
             self.viewer.get("/logged")

@@ -74,7 +74,7 @@ def settle(nodes):
     kit.until("all nodes know each other", lambda: all(map(knows_all, nodes)))
 
 
-def server(respond):
+def server(respond, port=0):
     """`respond` gets the request, and returns status, headers and body. Returns the address."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -85,11 +85,14 @@ def server(respond):
             for name, value in (headers | {"Content-Length": len(body)}).items():
                 self.send_header(name, value)
             self.end_headers()
-            self.wfile.write(body)
+            self.wfile.write(b"" if self.command == "HEAD" else body)
+
+        def do_HEAD(self):
+            self.do_GET()
 
         def do_POST(self):
             self.do_GET()
 
-    running = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+    running = ThreadingHTTPServer(("127.0.0.1", port), Handler)
     threading.Thread(target=running.serve_forever, daemon=True).start()
     return f"127.0.0.1:{running.server_port}"

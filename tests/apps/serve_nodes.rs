@@ -29,6 +29,21 @@ fn tutorial_works_with_only_ipv6_and_a_new_ca_replaces_its_certificate() {
     run("ipv6_tutorial", "visit", &["unshare", "nsenter", "ip", "pebble", "curl", "openssl"]);
 }
 
+#[test]
+fn images_look_like_their_originals_in_a_browser() {
+    run("images", "gallery", &["chromium", "chromedriver"]);
+}
+
+#[test]
+fn images_are_computed_once_and_no_worker_fails_a_request() {
+    run("images", "workers", &["h2load"]);
+}
+
+#[test]
+fn examples_in_the_guides_work() {
+    run("guides", "visit", &["unshare", "ip", "curl", "jq", "openssl", "htpasswd", "php"]);
+}
+
 fn run(name: &'static str, scenario: &str, programs: &[&str]) {
     with_all(&[programs, &[script::python().as_str()]].concat(), async || {
         let _turn = stage::turn_alone().await?;

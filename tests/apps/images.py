@@ -1,0 +1,233 @@
+"""Images through nodes with their defaults: what a browser shows, and what the workers do."""
+
+import io
+import os
+import signal
+import struct
+import subprocess
+import sys
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+import imgix
+import kit
+import requests
+import serve_kit
+from console_kit import Browser
+from PIL import Image, ImageChops, ImageCms, ImageDraw, ImageStat
+
+PROFILES = Path("/usr/share/color/icc/ghostscript")
+WEBP = {"Accept": "image/webp,*/*"}
+FILES = {}
+FETCHES = Counter()
+
+
+def respond(request):
+    FETCHES[request.path] += 1
+    extension = request.path.rpartition(".")[2]
+    media_type = "text/html" if extension == "html" else f"image/{extension}"
+    headers = {"Content-Type": media_type, "Cache-Control": "max-age=600", "ETag": '"1"'}
+    return (200, headers, FILES[request.path]) if request.path in FILES else (404, {}, b"")
+
+
+def start(count):
+    origin = serve_kit.server(respond)
+    nodes = serve_kit.mesh(count, origin)
+    return nodes, lambda: nodes[0].apply(
+        f'[[site]]\nname = "site"\norigin = "{origin}"\nimages = true'
+    )
+
+
+def publish(path, image, **options):
+    file = io.BytesIO()
+    image.save(file, path.rpartition(".")[2], **options)
+    FILES[path] = file.getvalue()
+
+
+def chart():
+    image = Image.new("RGB", (1203, 802), "#3070b0")
+    draw = ImageDraw.Draw(image)
+    draw.rectangle((0, 0, 600, 400), "#c04030")
+    draw.rectangle((600, 0, 1203, 400), "#40a050")
+    draw.rectangle((0, 400, 600, 802), "#e0c050")
+    draw.text((380, 200), "Up", "white", font_size=350)
+    return image
+
+
+def publish_gallery():
+    """Returns what each file must look like."""
+    upright = chart()
+    turn = Image.Transpose
+    turns = [None, turn.FLIP_LEFT_RIGHT, turn.ROTATE_180, turn.FLIP_TOP_BOTTOM]
+    turns += [turn.TRANSPOSE, turn.ROTATE_90, turn.TRANSVERSE, turn.ROTATE_270]
+    for orientation, how in enumerate(turns, 1):
+        exif = Image.Exif()
+        exif[0x0112] = orientation
+        exif[0x8825] = {18: "secret place"}
+        stored = upright if how is None else upright.transpose(how)
+        publish(f"/orientation-{orientation}.jpeg", stored, exif=exif, progressive=orientation % 2)
+    publish("/cmyk-plain.jpeg", upright.convert("CMYK"))
+    publish("/rgb.jpeg", upright, keep_rgb=True)
+    publish("/lossy.webp", upright, quality=95)
+    publish("/palette.png", upright.quantize())
+    expected = dict.fromkeys(FILES, upright)
+    srgb = ImageCms.createProfile("sRGB")
+    for path, name, mode in [
+        ("/cmyk.jpeg", "default_cmyk", "CMYK"),
+        ("/adobe-rgb.jpeg", "a98", "RGB"),
+        ("/prophoto.png", "rommrgb", "RGB"),
+        ("/grey.jpeg", "sgray", "L"),
+    ]:
+        profile = PROFILES / f"{name}.icc"
+        stored = ImageCms.profileToProfile(upright, srgb, str(profile), outputMode=mode)
+        publish(path, stored, icc_profile=profile.read_bytes())
+        expected[path] = ImageCms.profileToProfile(
+            stored, str(profile), srgb, ImageCms.Intent.RELATIVE_COLORIMETRIC, outputMode="RGB"
+        )
+    grey = expected["/16-bits.png"] = upright.convert("L")
+    publish("/16-bits.png", grey.convert("I").point(lambda it: it * 256 + 100).convert("I;16"))
+    # Invisible green between thin lines shows unless alpha is premultiplied.
+    lines = expected["/alpha.png"] = Image.new("RGBA", upright.size, "#00ff0000")
+    for x in range(200, 1000, 2):
+        ImageDraw.Draw(lines).line((x, 100, x, 700), "#c00080")
+    publish("/alpha.png", lines)
+    return expected
+
+
+def difference(got, expected):
+    def on_white(image):
+        return Image.alpha_composite(Image.new("RGBA", image.size, "white"), image.convert("RGBA"))
+
+    wanted = on_white(expected).resize(got.size, Image.Resampling.LANCZOS)
+    return max(ImageStat.Stat(ImageChops.difference(on_white(got), wanted)).mean)
+
+
+def opened(response):
+    assert response.ok, response.text
+    image = Image.open(io.BytesIO(response.content))
+    assert response.headers["Content-Type"] == Image.MIME[image.format]
+    return image
+
+
+def gallery():
+    [node], switch_on = start(1)
+    switch_on()
+    expected = publish_gallery()
+    for path, wanted in expected.items():
+        for query in ["w=300", "h=200&fm=jpg", "w=300&fm=png"]:
+            response = node.get(f"{path}?{query}", **WEBP)
+            got = opened(response)
+            assert got.size == (300, 200), (path, query, got.size)
+            assert (error := difference(got, wanted)) < 4, (path, query, error)
+            assert b"secret" not in response.content and not got.getexif()
+    assert opened(node.get("/alpha.png?w=300", **WEBP)).getpixel((0, 0))[3] == 0
+    assert opened(node.get("/lossy.webp?w=2000")).size == (1203, 802)
+    assert opened(node.get("/orientation-6.jpeg?w=100&h=300&fit=crop")).size == (100, 300)
+    kit.until("WebP", lambda: opened(node.get("/alpha.png", **WEBP)).format == "WEBP")
+    assert opened(node.get("/alpha.png", **WEBP)).tobytes() == expected["/alpha.png"].tobytes()
+    show(node, list(expected))
+    assert {FETCHES[path] for path in expected} == {1}
+
+
+def show(node, paths):
+    builder = imgix.UrlBuilder("images.example", sign_key="key")
+
+    def figure(path):
+        srcset = builder.create_srcset(path, {"auto": "format"}).replace(
+            "https://images.example", ""
+        )
+        image = f'<img sizes=200px width=200 srcset="{srcset}">'
+        return f'<p style="float:left;margin:4px">{path}<br>{image}'
+
+    FILES["/gallery.html"] = ("<body bgcolor=#ddd>" + "".join(map(figure, paths))).encode()
+    with Browser(*sys.argv[3:5]).driver as browser:
+        browser.get(f"http://{node.http}/gallery.html")
+        shown = browser.execute_script(
+            "return [...document.images].map((it) => [it.naturalWidth, it.height])"
+        )
+        assert len(shown) == len(paths) and all(
+            200 <= w < 300 and h in (133, 134) for w, h in shown
+        ), shown
+        if screenshots := sys.argv[4]:
+            browser.save_screenshot(f"{screenshots}/images.png")
+
+
+def counts(node):
+    return requests.get(f"http://{node.admin}/v1/images").json()["sites"][0]
+
+
+def workers():
+    nodes, switch_on = start(3)
+    # Above 8 MiB, so the cache has it in slices.
+    publish(
+        "/large.png",
+        Image.frombytes("RGB", (1800, 1600), os.urandom(1800 * 1600 * 3)),
+        compress_level=0,
+    )
+    nodes[1].get("/large.png")
+    assert "WebP" in nodes[0].run("advise")
+    switch_on()
+    publish("/new.jpeg", chart())
+    commands = [
+        [
+            "h2load",
+            "--h1",
+            "-n334",
+            "-c334",
+            "-H:authority: site.example",
+            f"http://{it.http}/new.jpeg?w=640",
+        ]
+        for it in nodes
+    ]
+    with ThreadPoolExecutor() as pool:
+        assert all(b"334 2xx" in it for it in pool.map(subprocess.check_output, commands))
+    found = counts(nodes[0])
+    assert [FETCHES["/new.jpeg"], found["computed"], found["responses"]] == [1, 1, 1002], found
+    assert found["saved_bytes"] > 0
+    assert opened(get_and_kill(nodes, "/large.png?w=64", 1)).width == 64
+    assert_original(get_and_kill(nodes, "/large.png?w=96", 100), "/large.png", "image-overload")
+    check_bad_files(nodes[2])
+
+
+def get_and_kill(nodes, target, most):
+    killed = set()
+    with ThreadPoolExecutor() as pool:
+        response = pool.submit(nodes[1].get, target)
+        while not response.done() and len(killed) < most:
+            with suppress(OSError):
+                lists = [
+                    it
+                    for node in nodes
+                    for it in Path(f"/proc/{node.process.pid}/task").glob("*/children")
+                ]
+                for pid in "".join(it.read_text() for it in lists).split():
+                    os.kill(int(pid), signal.SIGKILL)
+                    killed.add(pid)
+    assert killed
+    return response.result()
+
+
+def check_bad_files(node):
+    good = FILES["/new.jpeg"]
+    size = struct.pack(">HH", 802, 1203)
+    for name, content, reason in [
+        ("half.jpeg", good[: len(good) // 2], "image-damaged"),
+        ("half.png", FILES["/large.png"][:5000], "image-damaged"),
+        ("pixels.jpeg", good.replace(size, struct.pack(">HH", 5001, 10000), 1), "image-too-large"),
+        ("bytes.jpeg", good.ljust(32 * 1024 * 1024 + 1), "image-too-large"),
+    ]:
+        FILES[f"/{name}"] = content
+        assert_original(node.get(f"/{name}?w=64"), f"/{name}", reason)
+    for path in ["/animation.png", "/animation.webp"]:
+        publish(path, chart(), save_all=True, append_images=[chart().rotate(9)])
+        assert_original(node.get(f"{path}?w=64"), path, "image-unchanged", "max-age=600")
+
+
+def assert_original(response, path, reason, control="no-store"):
+    assert response.headers["Cache-Status"].endswith(reason), (path, response.headers)
+    assert response.content == FILES[path] and response.headers["Cache-Control"] == control
+
+
+globals()[sys.argv[1]]()
