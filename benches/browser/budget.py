@@ -7,7 +7,13 @@ FILE = Path(__file__).with_name("budget.json")
 # How far a row may exceed its recorded ratio.
 MARGIN = 0.05
 # A row, the row that it is compared with, and by how much it may exceed that one.
-BOUNDS = [("twenty-rules", "hit", 0.10), ("large-lists", "small-lists", 0.10)]
+BOUNDS = [
+    ("twenty-rules", "hit", 0.10),
+    ("large-lists", "small-lists", 0.10),
+    ("many", "hit", 0.35),
+    ("new-private", "private", 1.5),
+    ("fill", "miss", 1.15),
+]
 # The highest ratios to HAProxy for a build with the profile `release`.
 TARGETS = {"hit": 1.2, "304": 1.1, "private": 1.4, "post": 1.5, "http1": 0.85, "miss": 1.5}
 

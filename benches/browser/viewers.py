@@ -12,7 +12,7 @@ from pathlib import Path
 
 import http1
 from processes import TIMEOUT_SECONDS, program, run
-from rows import CHROME, HOST, UNIQUE, Row
+from rows import CHROME, HOST, SESSION, UNIQUE, Row
 from servers import Server
 from upstream import Origin
 
@@ -64,7 +64,7 @@ def send_for_a_second(row: Row, server: Server, origin: Origin) -> Round:
 
 def check_stored(row: Row, server: Server, origin: Origin) -> None:
     """Ends the bench if the server does not store the responses of a row of misses."""
-    if UNIQUE in row.paths[0]:
+    if UNIQUE in row.paths[0] and row.headers != SESSION:
         same = replace(row, paths=unique(row.paths[0], 1), connections=1)
         send(same, server, origin, 1)
         send(replace(same, reaches_origin=False), server, origin, 1)
@@ -76,6 +76,8 @@ def unchecked(row: Row, server: Server, origin: Origin, requests: int) -> Round:
         size = response_bytes(row, origin)
         headers = CHROME | row.headers
         return Round.of(http1.fetch(server.ports.http, paths, size, row.connections, headers))
+    if UNIQUE in row.paths[0]:
+        row = replace(row, paths=unique(row.paths[0], requests))
     batch = row.connections if row.reconnects else requests
     batches = [h2load(row, server, origin, batch) for _ in range(requests // batch)]
     return Round.of([latency for latencies in batches for latency in latencies])
