@@ -142,7 +142,8 @@ def show(node, paths):
         return f'<p style="float:left;margin:4px">{path}<br>{image}'
 
     FILES["/gallery.html"] = ("<body bgcolor=#ddd>" + "".join(map(figure, paths))).encode()
-    with Browser(*sys.argv[3:5]).driver as browser:
+    console = Browser(*sys.argv[3:5])
+    with console.driver as browser:
         browser.get(f"http://{node.http}/gallery.html")
         shown = browser.execute_script(
             "return [...document.images].map((it) => [it.naturalWidth, it.height])"
@@ -152,6 +153,10 @@ def show(node, paths):
         ), shown
         if screenshots := sys.argv[4]:
             browser.save_screenshot(f"{screenshots}/images.png")
+        console.open(node.admin)
+        console.errors()
+        console.go("/sites/site", "Images sent", "against their originals")
+        console.check("images")
 
 
 def counts(node):

@@ -183,7 +183,7 @@ async fn works_again(admin: SocketAddr) -> Result<()> {
     .await
 }
 
-/// `SHOAL_KILLS` sets how often the node is killed; `docs/performance.md` has the result of many.
+/// `SHOAL_KILLS` sets how often the node is killed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whenever_a_node_is_killed_it_serves_no_wrong_byte_and_forgets_little() -> Result<()> {
     const VIEWERS: usize = 8;
