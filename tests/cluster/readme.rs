@@ -37,7 +37,7 @@ fn the_readme_works_from_top_to_bottom() {
         let text = README
             .replace("curl ", &curl)
             .replace("localhost:3000", &origin.address.to_string())
-            .replace("localhost:8080", &format!("localhost:{}", reader.here.http.port()));
+            .replace(" --http 80 --https 443", "");
         for block in text.split("```").skip(1).step_by(2) {
             match block.split_once('\n').context("an empty block")? {
                 ("text", _) => {}
