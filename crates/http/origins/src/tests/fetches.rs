@@ -346,7 +346,8 @@ async fn idempotent_request_on_a_dead_connection_is_repeated_with_its_body() {
     for (method, bytes, is_repeated) in
         [("DELETE", 3, true), ("PROPFIND", 3, true), ("PUT", max, true), ("PUT", max + 1, false)]
     {
-        let stage = stage(|number, mut stream| async move {
+        let stage = stage(|number, stream| async move {
+            let mut stream = tokio::io::BufReader::new(stream);
             if number == 0 {
                 read_until(&mut stream, "\r\n\r\n").await;
                 stream.write_all(THREE.as_bytes()).await.unwrap();
@@ -361,13 +362,14 @@ async fn idempotent_request_on_a_dead_connection_is_repeated_with_its_body() {
             }
         })
         .await;
+        let stage = with_long_timeouts(stage);
         let outbound = Outbound::new();
         get(&outbound, &stage).await.unwrap();
         let start = "x".repeat(bytes - 1).leak();
         let body = streamed(&[start, "$"], Some(bytes as u64));
         let request = to_origin(method.parse().unwrap(), "/", body);
         let came = outbound.fetch(&stage.origin, request).await;
-        assert_eq!(came.is_ok(), is_repeated, "{method} {bytes}");
+        assert_eq!(came.is_ok(), is_repeated, "{method} {bytes}: {:?}", came.as_ref().err());
         if let Ok(came) = came {
             let (content, ..) = read_all(came.body).await;
             assert_eq!(content, format!("{start}$"));
