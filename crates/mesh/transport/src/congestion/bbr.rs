@@ -30,7 +30,7 @@ const CRUISE_ROUNDS: u32 = 6;
 const CRUISE_ROUNDS_AFTER_LOSS: u32 = 20;
 /// Behind a long queue, rounds take long, and other flows grow meanwhile.
 const CRUISE_MAX: Duration = Duration::from_secs(3);
-/// Rounds of a probe without loss after which the ceiling is gone.
+/// Rounds of a probe without loss after which the ceiling is gone, unless it limits the window.
 const CEILING_ROUNDS: u32 = 5;
 /// A probe that has found more bandwidth and no queue for so many rounds goes on as a startup.
 const PROBE_ROUNDS_MAX: u32 = 6;
@@ -176,7 +176,9 @@ impl Bbr {
     /// A short outage looks the same, so one round lowers the bandwidth to a quarter at most.
     fn stop_flooding(&mut self, rate: f64) {
         self.path.set_bandwidth(rate.max(self.path.bandwidth() / 4.0));
-        self.ceiling = Some((self.path.bandwidth() * self.path.min_rtt.as_secs_f64()) as u64);
+        let bdp = self.path.bandwidth() * self.path.min_rtt.as_secs_f64();
+        // A short path holds next to nothing without its buffer.
+        self.ceiling = Some((bdp as u64).max(self.round.acked_bytes / 2));
         self.probe_in = self.rounds_until_probe(CRUISE_ROUNDS);
         self.enter(Phase::Cruise);
     }
@@ -245,7 +247,8 @@ impl Bbr {
                 if self.rounds_without_growth(1.09) >= 2 && self.ceiling.is_none() {
                     return Some(Phase::Drain);
                 }
-                (self.rounds >= PROBE_ROUNDS_MAX && !has_queue).then_some(Phase::Startup)
+                (self.rounds >= PROBE_ROUNDS_MAX && !has_queue && self.ceiling.is_none())
+                    .then_some(Phase::Startup)
             }
         }
     }
@@ -260,16 +263,22 @@ impl Bbr {
 
     /// By a step that doubles in each round, so that a full buffer is found with little loss.
     fn raise_ceiling(&mut self) {
-        let raise = |ceiling: u64| ceiling + ((ceiling / 32).max(self.packet_bytes) << self.rounds);
-        self.ceiling = self.ceiling.map(raise);
-        if self.rounds >= CEILING_ROUNDS && self.ceiling.take().is_some() {
+        let Some(ceiling) = self.ceiling.take() else { return };
+        let step = (ceiling / 32).max(self.packet_bytes) << self.rounds.min(CEILING_ROUNDS);
+        // On a short path, the window without it can be several times what the buffer holds.
+        if self.rounds < CEILING_ROUNDS || ceiling + step < self.target_window() {
+            self.ceiling = Some(ceiling + step);
+        } else {
             // Growth up to here was a recovery, and is no reason for a startup.
             self.rounds = 1;
         }
     }
 
+    /// After loss, very short rounds count less, or a full buffer would be probed all the time.
     fn rounds_until_probe(&self, rounds: u32) -> u32 {
-        rounds.min(CRUISE_MAX.div_duration_f64(self.rtt) as u32)
+        let rtt = self.rtt.max(ACK_DELAY / 10);
+        let round = if self.ceiling.is_some() { rtt.max(ACK_DELAY) } else { rtt };
+        ((round * rounds).min(CRUISE_MAX).as_nanos() / rtt.as_nanos()) as u32
     }
 
     fn enter(&mut self, phase: Phase) {

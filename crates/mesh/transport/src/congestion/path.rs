@@ -12,6 +12,8 @@ const MIN_RTT_LIFETIME: Duration = Duration::from_secs(5);
 const RANDOM_LOSS_MAX: f64 = 0.08;
 /// Loss beyond the random loss that counts as congestion.
 const CONGESTION_LOSS: f64 = 0.01;
+/// Below this RTT, rates vary too much to show that a path is full. A queue does.
+const SHORT_RTT: Duration = Duration::from_millis(5);
 
 /// The estimates for one direction of a path.
 #[derive(Clone, Debug)]
@@ -74,7 +76,8 @@ impl Path {
     /// than the bandwidth arrived. Call before [`Path::add_rate`].
     pub(super) fn add_loss(&mut self, sample: &Sample, has_headroom: bool) {
         let is_below_bandwidth = has_headroom || sample.rate < self.bandwidth() * 0.97;
-        if is_below_bandwidth || sample.loss < self.random_loss {
+        let has_queue = self.min_rtt < SHORT_RTT && sample.rtt > self.min_rtt * 3 / 2;
+        if (is_below_bandwidth && !has_queue) || sample.loss < self.random_loss {
             let loss = sample.loss.min(RANDOM_LOSS_MAX * 2.0);
             self.random_loss += (loss - self.random_loss) / 4.0;
             self.random_loss = self.random_loss.min(RANDOM_LOSS_MAX);

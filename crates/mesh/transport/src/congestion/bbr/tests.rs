@@ -156,3 +156,19 @@ fn page_leaves_as_a_burst_until_the_path_shows_congestion() {
     bbr.on_loss(at(500), at(300), 60_000);
     assert_eq!(bbr.burst_window(0), bbr.window());
 }
+
+#[test]
+fn small_buffer_on_a_short_path_is_not_flooded() {
+    for (mbit, rtt_ms, buffer_ms) in [(500.0, 0, 2), (500.0, 1, 1), (100.0, 2, 2), (200.0, 5, 2)] {
+        let outcome = running(Link { mbit, rtt_ms, buffer_ms, ..SHALLOW }).run(2).remove(0);
+        assert!(outcome.mbit > mbit * 0.9 && outcome.loss < 0.02, "{rtt_ms} ms: {outcome:?}");
+    }
+}
+
+#[test]
+fn jitter_does_not_make_random_loss_count_as_congestion() {
+    for (rtt_ms, jitter_ms) in [(2, 6), (20, 30)] {
+        let outcome = alone(Link { mbit: 50.0, rtt_ms, jitter_ms, loss: 0.03, buffer_ms: 100 });
+        assert!(outcome.mbit > 42.0, "{rtt_ms} ms: {outcome:?}");
+    }
+}
