@@ -23,20 +23,32 @@ use coalescing::CoalescingSocket;
 const TURNS_MAX: usize = 3;
 /// It waits for no further turn after so long, or a busy node would send large bodies slowly.
 const DELAY_MAX: Duration = Duration::from_micros(200);
+/// So many bytes in one poll fill most of their datagrams.
+const BULK_BYTES_MIN: usize = 8_000;
 
-/// The runtime.
-#[derive(Debug)]
-pub struct Batching;
+/// The runtime, by which tasks wait. Each turn costs a system call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Batching {
+    /// All of them: between nodes, one connection carries the bodies of many viewers.
+    Always,
+    /// Those that last sent little. The others fill their datagrams anyway, or only receive.
+    SmallWrites,
+}
 
 impl Runtime for Batching {
     fn spawn(&self, mut task: BoxFuture<'static, ()>) {
+        let batching = *self;
         // quinn ends its tasks when their connection or endpoint is dropped.
         tokio::spawn(async move {
+            let mut sends_little = false;
             loop {
                 let mut state = poll!(task.as_mut());
                 // quinn yields after twenty datagrams.
                 if state.is_pending() && coalescing::is_half_full() {
                     state = poll!(task.as_mut());
+                }
+                if let bytes @ 1.. = coalescing::take_sent_bytes() {
+                    sends_little = bytes < BULK_BYTES_MIN;
                 }
                 match coalescing::flush() {
                     // This wait may use up a wake-up of the task, so it is polled again.
@@ -47,7 +59,9 @@ impl Runtime for Batching {
                 if state.is_ready() {
                     return;
                 }
-                give_way().await;
+                if sends_little || batching == Batching::Always {
+                    give_way().await;
+                }
             }
         });
     }

@@ -4,7 +4,7 @@
 //! for each call, in the sender and the receiver, so a copy pays. Nothing stays in the batch after
 //! the poll of the task that sent it.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::net::SocketAddr;
@@ -22,6 +22,7 @@ const FULL_TRANSMIT: usize = 10;
 
 thread_local! {
     static BATCH: RefCell<Option<Batch>> = const { RefCell::new(None) };
+ static SENT_BYTES: Cell<usize> = const { Cell::new(0) };
 }
 
 /// A socket whose user must call [`flush`] before it yields.
@@ -41,6 +42,11 @@ pub(super) fn is_half_full() -> bool {
     BATCH.with_borrow(|batch| batch.as_ref().is_some_and(|it| it.has_room_for(it.contents.len())))
 }
 
+/// The bytes that this thread was given to send since the last call.
+pub(super) fn take_sent_bytes() -> usize {
+    SENT_BYTES.take()
+}
+
 /// Sends this thread's batch. Returns it if the socket has no room.
 pub(super) fn flush() -> Option<Batch> {
     BATCH
@@ -50,6 +56,7 @@ pub(super) fn flush() -> Option<Batch> {
 
 impl AsyncUdpSocket for CoalescingSocket {
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+        SENT_BYTES.set(SENT_BYTES.get() + transmit.contents.len());
         BATCH.with_borrow_mut(|pending| {
             if let Some(batch) = pending {
                 if Arc::ptr_eq(&batch.socket, &self.0) && batch.takes(transmit) {

@@ -56,8 +56,12 @@ impl Doors {
         let certificates = Arc::<Certificates>::default();
         let https =
             open(Role::Https, address)?.secured_by(certificates.clone(), &doors.session_keys);
-        let https =
-            https.with_http3(sockets.udp(Role::Http3, config)?, BbrFactory, Batching, reset_key)?;
+        let https = https.with_http3(
+            sockets.udp(Role::Http3, config)?,
+            BbrFactory,
+            Batching::SmallWrites,
+            reset_key,
+        )?;
         let https = https.with_tcp_congestion(&config.tcp_congestion);
         doors.addresses.1 = Some(https.local_addr());
         doors.listeners.push(https);
