@@ -4,7 +4,7 @@
 //! together have one such turn, in the order of their streams. Only a response that has bytes and
 //! may send them is *ready*, so one that waits for its origin or its viewer holds up no other.
 //!
-//! Most responses find the connection free. They are never listed, and their priority is not read.
+//! Most responses find the connection free. They are never listed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
@@ -55,6 +55,7 @@ struct State {
 struct Listed {
     priority: Priority,
     round: Round,
+    is_image: bool,
     is_ready: bool,
     has_message: bool,
     task: Waker,
@@ -65,6 +66,8 @@ struct Listed {
 struct Round {
     number: u64,
     bytes: u64,
+    /// What an image has until the end of this turn: see [`State::update`].
+    inherited_urgency: Option<u8>,
 }
 
 /// One response, as its scheduler knows it.
@@ -125,8 +128,7 @@ impl Scheduler {
             return;
         }
         let mut state = lock(&self.state);
-        if let Some(listed) = state.listed.get_mut(&stream) {
-            listed.priority = update.apply(listed.priority);
+        if state.update(stream, update) {
             return self.wake_first_of(state);
         }
         state.updates.retain(|(known, _)| *known != stream);
@@ -164,11 +166,37 @@ impl Scheduler {
     }
 }
 
+impl Listed {
+    fn urgency(&self) -> u8 {
+        self.round.inherited_urgency.unwrap_or(self.priority.urgency)
+    }
+}
+
 impl State {
+    /// Returns whether `stream` is listed.
+    ///
+    /// Chromium raises only some of the visible images. An earlier one that has begun is most likely
+    /// visible too, so it ends its turn first: half an image is no contentful paint.
+    fn update(&mut self, stream: u64, update: Update) -> bool {
+        let Some(listed) = self.listed.get_mut(&stream) else { return false };
+        let old = listed.priority;
+        let new = update.apply(old);
+        listed.priority = new;
+        listed.round.inherited_urgency.take_if(|_| new != old);
+        if listed.is_image && new.urgency < old.urgency {
+            for (_, earlier) in self.listed.range_mut(..stream) {
+                if earlier.is_image && earlier.round.bytes > 0 && earlier.priority == old {
+                    earlier.round.inherited_urgency = Some(new.urgency);
+                }
+            }
+        }
+        true
+    }
+
     fn first(&self) -> Option<u64> {
-        let rank = |Listed { priority, round, .. }: &Listed| match priority.is_incremental {
-            true => (priority.urgency, round.number),
-            false => (priority.urgency, self.sequential[usize::from(priority.urgency)].number),
+        let rank = |it: &Listed| match it.priority.is_incremental {
+            true => (it.urgency(), it.round.number),
+            false => (it.urgency(), self.sequential[usize::from(it.urgency())].number),
         };
         let ready = self.listed.iter().filter(|(_, it)| it.is_ready);
         ready.min_by_key(|(_, it)| (!it.has_message, rank(it))).map(|(stream, _)| *stream)
@@ -260,7 +288,7 @@ impl Scheduled {
 
     fn priority_in(&self, state: &State) -> Priority {
         if let Some(listed) = state.listed.get(&self.stream) {
-            return listed.priority;
+            return Priority { urgency: listed.urgency(), ..listed.priority };
         }
         let first = match &self.field {
             Some(field) => Priority::parse(field.as_bytes()),
@@ -276,10 +304,11 @@ impl Scheduled {
         self.is_listed = true;
         let mut state = lock(&self.scheduler.state);
         let priority = self.priority_in(&state);
-        let round = Round { number: state.last_round, bytes: 0 };
+        let round = Round { number: state.last_round, ..Round::default() };
         let new = || Listed {
             priority,
             round,
+            is_image: self.content_type().starts_with(b"image/"),
             is_ready: true,
             has_message: false,
             task: cx.waker().clone(),
@@ -300,7 +329,9 @@ impl Scheduled {
     fn charge(&self, bytes: u64) {
         let mut state = lock(&self.scheduler.state);
         let State { listed, sequential, last_round, .. } = &mut *state;
-        let Some(Listed { priority, round, has_message, .. }) = listed.get_mut(&self.stream) else {
+        let Some(Listed { priority, round, has_message, is_image, .. }) =
+            listed.get_mut(&self.stream)
+        else {
             return;
         };
         *has_message = false;
@@ -312,13 +343,13 @@ impl Scheduled {
         }
         let (round, quantum) = match priority.is_incremental {
             false => (&mut sequential[usize::from(priority.urgency)], LARGE_QUANTUM),
-            true if self.content_type().starts_with(b"image/") => (round, LARGE_QUANTUM),
+            true if *is_image => (round, LARGE_QUANTUM),
             true => (round, QUANTUM),
         };
         round.bytes += bytes;
         if round.bytes >= quantum {
             *last_round += 1;
-            *round = Round { number: *last_round, bytes: 0 };
+            *round = Round { number: *last_round, ..Round::default() };
         }
         if state.first() != Some(self.stream) {
             self.scheduler.wake_first_of(state);
@@ -352,101 +383,4 @@ impl Wake for Unblock {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[derive(Default)]
-    struct Woken(AtomicBool);
-
-    impl Wake for Woken {
-        fn wake(self: Arc<Self>) {
-            self.0.store(true, SeqCst);
-        }
-    }
-
-    /// The streams in the order in which they send `pieces` of 128 KiB each. Only those that were
-    /// woken are polled. Each has a priority or a type.
-    fn order(responses: &[&'static str], pieces: u64, change: impl Fn(&Scheduler)) -> String {
-        const PIECE: u64 = 128 * 1024;
-        let scheduler = Arc::<Scheduler>::default();
-        let mut running = Vec::new();
-        for (stream, said) in (0..).zip(responses) {
-            let name = if said.contains('/') { CONTENT_TYPE } else { PRIORITY.clone() };
-            let headers = HeaderMap::from_iter([(name, HeaderValue::from_static(said))]);
-            let mut response = scheduler.add(stream, scheduler.field_of(&headers), &headers);
-            let woken = Arc::<Woken>::default();
-            assert!(
-                response
-                    .poll_turn(PIECE as usize, false, &Context::from_waker(&woken.clone().into()))
-                    .is_pending()
-            );
-            running.push((response, woken));
-        }
-        change(&scheduler);
-        scheduler.wake_first();
-        let mut order = String::new();
-        while let Some(at) = running.iter().position(|(_, woken)| woken.0.swap(false, SeqCst)) {
-            let (response, woken) = &mut running[at];
-            while response.sent_bytes < pieces * PIECE
-                && response
-                    .poll_turn(PIECE as usize, true, &Context::from_waker(&woken.clone().into()))
-                    .is_ready()
-            {
-                order += &response.stream.to_string();
-                response.note_sent(PIECE);
-            }
-            running.retain(|(it, _)| it.sent_bytes < pieces * PIECE);
-        }
-        order
-    }
-
-    #[test]
-    fn urgent_responses_go_first_and_incremental_ones_take_turns() {
-        for (responses, expected) in [
-            (["u=5", "u=1", "u=3"], "111222000"),
-            (["u=3", "u=3", "u=3"], "000111222"),
-            (["i", "i", "i"], "012012012"),
-            (["u=3", "u=3", "i"], "002012112"),
-            (["image/png", "text/javascript", "text/css"], "222111000"),
-            (["image/png", "image/png", "image/png"], "001122012"),
-            (["u=2", "text/css", "u=4"], "000111222"),
-        ] {
-            assert_eq!(order(&responses, 3, |_| {}), expected, "{responses:?}");
-        }
-    }
-
-    #[test]
-    fn update_changes_the_order_and_a_paused_response_holds_up_nobody() {
-        let responses = ["u=1", "u=2", "u=3"];
-        assert_eq!(order(&responses, 1, |it| it.update(2, Update::Weight(255))), "201");
-        assert_eq!(order(&responses, 1, |it| it.set_ready(0, false)), "12");
-    }
-
-    #[test]
-    fn download_does_not_starve_a_page() {
-        assert_eq!(order(&["u=0, i", "u=5, i"], 100, |_| {}).find('1'), Some(33));
-    }
-
-    #[test]
-    fn early_updates_are_remembered_within_a_limit() {
-        let scheduler = Arc::<Scheduler>::default();
-        (0..1_000)
-            .for_each(|stream| scheduler.update(stream, Update::Whole(Priority::parse(b"u=1"))));
-        let urgency = |stream| scheduler.add(stream, None, &HeaderMap::new()).urgency();
-        assert_eq!([urgency(0), urgency(999)], [3, 1]);
-    }
-
-    #[test]
-    fn one_short_message_overtakes_after_each_pause() {
-        let scheduler = Arc::<Scheduler>::default();
-        let cx = Context::from_waker(Waker::noop());
-        let [mut page, mut events] = [0, 1].map(|it| scheduler.add(it, None, &HeaderMap::new()));
-        assert!(page.poll_turn(50_000, false, &cx).is_pending());
-        for _ in 0..2 {
-            assert!(events.poll_turn(20, true, &cx).is_ready());
-            events.note_sent(20);
-            assert!(events.poll_turn(20, true, &cx).is_pending());
-            events.idle();
-        }
-    }
-}
+mod tests;

@@ -1,0 +1,120 @@
+use super::*;
+
+#[derive(Default)]
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, SeqCst);
+    }
+}
+
+/// The streams in the order in which they send `pieces` of 128 KiB each. Only those that were
+/// woken are polled. Each has a priority or a type.
+fn order(responses: &[&'static str], pieces: u64, change: impl Fn(&Scheduler)) -> String {
+    const PIECE: u64 = 128 * 1024;
+    let scheduler = Arc::<Scheduler>::default();
+    let mut running = Vec::new();
+    for (stream, said) in (0..).zip(responses) {
+        let name = if said.contains('/') { CONTENT_TYPE } else { PRIORITY.clone() };
+        let headers = HeaderMap::from_iter([(name, HeaderValue::from_static(said))]);
+        let mut response = scheduler.add(stream, scheduler.field_of(&headers), &headers);
+        let woken = Arc::<Woken>::default();
+        assert!(
+            response
+                .poll_turn(PIECE as usize, false, &Context::from_waker(&woken.clone().into()))
+                .is_pending()
+        );
+        running.push((response, woken));
+    }
+    change(&scheduler);
+    scheduler.wake_first();
+    let mut order = String::new();
+    while let Some(at) = running.iter().position(|(_, woken)| woken.0.swap(false, SeqCst)) {
+        let (response, woken) = &mut running[at];
+        while response.sent_bytes < pieces * PIECE
+            && response
+                .poll_turn(PIECE as usize, true, &Context::from_waker(&woken.clone().into()))
+                .is_ready()
+        {
+            order += &response.stream.to_string();
+            response.note_sent(PIECE);
+        }
+        running.retain(|(it, _)| it.sent_bytes < pieces * PIECE);
+    }
+    order
+}
+
+#[test]
+fn urgent_responses_go_first_and_incremental_ones_take_turns() {
+    for (responses, expected) in [
+        (["u=5", "u=1", "u=3"], "111222000"),
+        (["u=3", "u=3", "u=3"], "000111222"),
+        (["i", "i", "i"], "012012012"),
+        (["u=3", "u=3", "i"], "002012112"),
+        (["image/png", "text/javascript", "text/css"], "222111000"),
+        (["image/png", "image/png", "image/png"], "001122012"),
+        (["u=2", "text/css", "u=4"], "000111222"),
+    ] {
+        assert_eq!(order(&responses, 3, |_| {}), expected, "{responses:?}");
+    }
+}
+
+#[test]
+fn update_changes_the_order_and_a_paused_response_holds_up_nobody() {
+    let responses = ["u=1", "u=2", "u=3"];
+    assert_eq!(order(&responses, 1, |it| it.update(2, Update::Weight(255))), "201");
+    assert_eq!(order(&responses, 1, |it| it.set_ready(0, false)), "12");
+}
+
+#[test]
+fn download_does_not_starve_a_page() {
+    assert_eq!(order(&["u=0, i", "u=5, i"], 100, |_| {}).find('1'), Some(33));
+}
+
+#[test]
+fn early_updates_are_remembered_within_a_limit() {
+    let scheduler = Arc::<Scheduler>::default();
+    (0..1_000).for_each(|stream| scheduler.update(stream, Update::Whole(Priority::parse(b"u=1"))));
+    let urgency = |stream| scheduler.add(stream, None, &HeaderMap::new()).urgency();
+    assert_eq!([urgency(0), urgency(999)], [3, 1]);
+}
+
+#[test]
+fn one_short_message_overtakes_after_each_pause() {
+    let scheduler = Arc::<Scheduler>::default();
+    let cx = Context::from_waker(Waker::noop());
+    let [mut page, mut events] = [0, 1].map(|it| scheduler.add(it, None, &HeaderMap::new()));
+    assert!(page.poll_turn(50_000, false, &cx).is_pending());
+    for _ in 0..2 {
+        assert!(events.poll_turn(20, true, &cx).is_ready());
+        events.note_sent(20);
+        assert!(events.poll_turn(20, true, &cx).is_pending());
+        events.idle();
+    }
+}
+
+#[test]
+fn image_that_has_begun_ends_its_turn_before_one_that_was_raised() {
+    for (kind, first, overtakes) in
+        [("image/png", "i", false), ("image/png", "u=2, i", true), ("text/css", "i", true)]
+    {
+        let scheduler = Arc::<Scheduler>::default();
+        let cx = Context::from_waker(Waker::noop());
+        let add = |stream, kind, field| {
+            let headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static(kind))]);
+            let mut added = scheduler.add(stream, Some(HeaderValue::from_static(field)), &headers);
+            assert!(added.poll_turn(50_000, false, &cx).is_pending());
+            added
+        };
+        let mut begun = add(0, "image/png", "i");
+        begun.note_sent(50_000);
+        let _waiting = add(1, "image/png", "i");
+        let mut raised = add(2, kind, first);
+        scheduler.update(2, Update::Whole(Priority::parse(b"u=1, i")));
+        assert_eq!(raised.poll_turn(50_000, true, &cx).is_ready(), overtakes, "{kind} {first}");
+        begun.note_sent(LARGE_QUANTUM);
+        assert!(raised.poll_turn(50_000, true, &cx).is_ready());
+        assert_eq!(begun.urgency(), 3);
+    }
+}
