@@ -21,10 +21,15 @@ use crate::socket::Socket;
 
 /// Bytes of content in a full TLS record (RFC 8446 §5.1).
 const RECORD_BYTES: usize = 16 * 1024;
+/// The same in a record that fits into one packet. A viewer can only use whole records, and a full
+/// one needs two round trips on a new connection.
+const SMALL_RECORD_BYTES: usize = 1_400;
+/// So many records at the start of a connection are small: the first two round trips.
+const SMALL_RECORDS: usize = 32;
 /// Bytes for one write: all that the streams may pass on, with the headers of its frames.
 const BATCH_BYTES: usize = OUTFLOW_BYTES_MAX as usize + 2 * RECORD_BYTES;
 /// Bytes that rustls may keep: a batch, with the headers and tags of its records.
-const ENCRYPTED_BYTES_MAX: usize = BATCH_BYTES + 512;
+const ENCRYPTED_BYTES_MAX: usize = BATCH_BYTES + 2_048;
 
 thread_local! {
     /// A connection borrows the buffer while it has output, so an idle one has none.
@@ -44,6 +49,7 @@ struct Shared<S> {
     written: usize,
     /// Bytes that were encrypted since `stream` was last flushed.
     encrypted: usize,
+    small_records_left: usize,
     is_flushed: bool,
 }
 
@@ -52,7 +58,14 @@ pub(crate) fn split<S: Socket>(mut stream: S) -> (Batched<S>, Flusher<S>) {
     if let Some(tls) = stream.tls() {
         tls.set_buffer_limit(Some(ENCRYPTED_BYTES_MAX));
     }
-    let shared = Shared { stream, batch: Vec::new(), written: 0, encrypted: 0, is_flushed: true };
+    let shared = Shared {
+        stream,
+        batch: Vec::new(),
+        written: 0,
+        encrypted: 0,
+        small_records_left: SMALL_RECORDS,
+        is_flushed: true,
+    };
     let shared = Arc::new(Mutex::new(shared));
     (Batched(Arc::clone(&shared)), Flusher(shared))
 }
@@ -95,7 +108,7 @@ impl<S: Socket> Shared<S> {
         let parts = [&self.batch[self.written..], slice(0), slice(1)];
         let bytes = parts.iter().map(|part| part.len()).sum::<usize>();
         let mut left = (bytes - bytes % RECORD_BYTES).min(BATCH_BYTES - self.encrypted);
-        if left == 0 {
+        if left == 0 || self.small_records_left > 0 {
             return Ok(0);
         }
         let records = parts.map(|part| {
@@ -111,7 +124,20 @@ impl<S: Socket> Shared<S> {
         Ok(taken - of_batch)
     }
 
+    /// Encrypts the start of the batch in the small records that are left.
+    fn encrypt_small(&mut self) -> io::Result<()> {
+        let Some(tls) = self.stream.tls() else { return Ok(()) };
+        while self.small_records_left > 0
+            && let Some(record) = self.batch[self.written..].chunks(SMALL_RECORD_BYTES).next()
+        {
+            self.written += tls.writer().write(record)?;
+            self.small_records_left -= 1;
+        }
+        Ok(())
+    }
+
     fn poll_drain(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.encrypt_small()?;
         while self.written < self.batch.len() {
             match ready!(Pin::new(&mut self.stream).poll_write(cx, &self.batch[self.written..]))? {
                 0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
