@@ -54,7 +54,7 @@ pub(crate) use shares::Shares;
 pub use status::{Condition, DiskOptions, DiskStatus, Verified};
 use volume::{InMemory, Volume};
 pub(crate) use writer::Occasion;
-use writer::{Offer, Work};
+use writer::{Offer, PAUSE_BYTES_MAX, Work};
 
 /// How long a disk that failed or was slow is left alone.
 const REST: Duration = Duration::from_secs(5);
@@ -263,6 +263,8 @@ impl Disk {
         if !is_taken {
             shared.queued_bytes.fetch_sub(bytes, Relaxed);
             shared.dropped.fetch_add(1, Relaxed);
+        } else if (queued - bytes..queued).contains(&PAUSE_BYTES_MAX) {
+            lock(&self.writer).iter().for_each(|writer| writer.thread().unpark());
         }
     }
 

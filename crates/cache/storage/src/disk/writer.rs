@@ -21,7 +21,9 @@ use crate::disk::volume::InMemory;
 use crate::disk::{Condition, DiskOptions, REST, Shared, lock};
 
 /// The pause after a write. What is offered meanwhile wakes no thread, and is written together.
-const PAUSE: Duration = Duration::from_millis(2);
+const PAUSE: Duration = Duration::from_millis(10);
+/// It ends early when so many bytes wait.
+pub(super) const PAUSE_BYTES_MAX: u64 = 256 * 1024;
 /// The emptied segments whose ages are averaged.
 const AGE_WINDOW: f32 = 4.0;
 
