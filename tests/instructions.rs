@@ -8,7 +8,18 @@ use crate::clients::with_all;
 use crate::cluster::stage;
 
 const BENCH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/browser/instructions");
-const ROWS: [&str; 7] = ["hit", "304", "private", "post", "http1", "miss", "twenty-rules"];
+const ROWS: [&str; 10] = [
+    "hit",
+    "304",
+    "private",
+    "post",
+    "http1",
+    "miss",
+    "twenty-rules",
+    "many",
+    "new-private",
+    "fill",
+];
 
 #[test]
 fn requests_stay_within_their_budget() {
