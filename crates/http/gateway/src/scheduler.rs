@@ -266,6 +266,9 @@ impl Scheduled {
     pub(crate) fn note_sent(&mut self, bytes: u64) {
         self.sent_bytes += bytes;
         self.was_idle = false;
+        if (self.sent_bytes - bytes..self.sent_bytes).contains(&DOWNLOAD_BYTES) {
+            self.demote_download();
+        }
         if self.is_listed {
             self.charge(bytes);
         }
@@ -326,6 +329,14 @@ impl Scheduled {
         is_first
     }
 
+    fn demote_download(&self) {
+        if Priority::of_type(self.content_type()).is_incremental {
+            let old = self.priority_in(&lock(&self.scheduler.state));
+            let new = Priority { urgency: old.urgency.max(DOWNLOAD_URGENCY), is_incremental: true };
+            self.scheduler.update(self.stream, Update::Whole(new));
+        }
+    }
+
     fn charge(&self, bytes: u64) {
         let mut state = lock(&self.scheduler.state);
         let State { listed, sequential, last_round, .. } = &mut *state;
@@ -335,12 +346,6 @@ impl Scheduled {
             return;
         };
         *has_message = false;
-        if (self.sent_bytes - bytes..self.sent_bytes).contains(&DOWNLOAD_BYTES)
-            && Priority::of_type(self.content_type()).is_incremental
-        {
-            *priority =
-                Priority { urgency: priority.urgency.max(DOWNLOAD_URGENCY), is_incremental: true };
-        }
         let (round, quantum) = match priority.is_incremental {
             false => (&mut sequential[usize::from(priority.urgency)], LARGE_QUANTUM),
             true if *is_image => (round, LARGE_QUANTUM),

@@ -73,6 +73,15 @@ fn download_does_not_starve_a_page() {
 }
 
 #[test]
+fn download_that_has_never_waited_is_demoted_too() {
+    let mut download = Arc::<Scheduler>::default().add(0, None, &HeaderMap::new());
+    for (bytes, urgency) in [(DOWNLOAD_BYTES, 3), (1, DOWNLOAD_URGENCY)] {
+        download.note_sent(bytes);
+        assert_eq!(download.urgency(), urgency);
+    }
+}
+
+#[test]
 fn early_updates_are_remembered_within_a_limit() {
     let scheduler = Arc::<Scheduler>::default();
     (0..1_000).for_each(|stream| scheduler.update(stream, Update::Whole(Priority::parse(b"u=1"))));
