@@ -133,7 +133,7 @@ impl Outbody {
             if self.scheduled.poll_turn(self.output.bytes(), true, cx).is_pending() {
                 return self.poll_delay(stream, cx);
             }
-            stream.set_urgency(self.scheduled.urgency());
+            stream.set_priority(self.scheduled.urgency(), &self.link.turns);
             let write = |cx: &mut Context<'_>| stream.poll_write(&mut self.output, cx);
             match self.scheduled.poll_write(cx, write, |waker| self.link.is_full(waker)) {
                 Poll::Ready(Ok(bytes)) => self.note_moved(bytes),

@@ -1,7 +1,7 @@
 //! What all streams of one connection share.
 
 use std::pin::pin;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Waker};
 use std::time::Duration;
@@ -27,6 +27,8 @@ pub(crate) struct Link {
     /// The requests under way.
     pub(crate) exchanges: TaskTracker,
     pub(crate) scheduler: Arc<Scheduler>,
+    /// Counts the changes of the stream that writes.
+    pub(crate) turns: AtomicU32,
     pub(crate) uptake: Arc<Uptake>,
     /// Our control stream, once it has our settings.
     pub(crate) control: tokio::sync::Mutex<Option<SendStream>>,
@@ -42,6 +44,7 @@ impl Link {
             quic,
             exchanges: TaskTracker::new(),
             scheduler: Arc::default(),
+            turns: AtomicU32::new(0),
             uptake: Arc::default(),
             control: None.into(),
             send_window: AtomicU64::new(VIEWER_SEND_WINDOW_MIN),

@@ -201,8 +201,8 @@ pub(crate) fn transport(congestion: Arc<dyn ControllerFactory + Send + Sync>) ->
         .stream_receive_window(VIEWER_QUIC_WINDOW.into())
         .receive_window(VIEWER_QUIC_CONNECTION_WINDOW.into())
         .send_window(VIEWER_SEND_WINDOW_MIN)
-        // The scheduler has the streams take turns.
-        .send_fairness(false)
+        // Otherwise a stream that has begun sends all that it has, whatever its priority.
+        .send_fairness(true)
         .congestion_controller_factory(congestion)
         .max_idle_timeout(Some(silence))
         .keep_alive_interval(Some(VIEWER_PING))

@@ -2,6 +2,7 @@
 //! incomplete response never looks complete.
 
 use std::pin::pin;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
@@ -10,10 +11,14 @@ use quinn::{SendStream, WriteError};
 use crate::http3::code::Code;
 use crate::output::Output;
 
+/// A priority of quinn has the number of a turn in so many bits, and the urgency above them.
+const TURN_BITS: u32 = 28;
+
 /// Our half of a request stream.
 pub(crate) struct Outbound {
     stream: SendStream,
-    urgency: Option<u8>,
+    /// The urgency and the turn of its last write.
+    priority: Option<(u8, u32)>,
     is_over: bool,
     /// Waits until the viewer has everything or wants no more; begun when there is time.
     leaving: Option<BoxFuture<'static, ()>>,
@@ -21,7 +26,7 @@ pub(crate) struct Outbound {
 
 impl Outbound {
     pub(crate) fn new(stream: SendStream) -> Outbound {
-        Outbound { stream, urgency: None, is_over: false, leaving: None }
+        Outbound { stream, priority: None, is_over: false, leaving: None }
     }
 
     /// Its place among all request streams of the connection.
@@ -29,11 +34,15 @@ impl Outbound {
         self.stream.id().index()
     }
 
-    /// Has QUIC send the bytes that it holds by urgency too.
-    pub(crate) fn set_urgency(&mut self, urgency: u8) {
-        if self.urgency.replace(urgency) != Some(urgency) {
+    /// Has QUIC send the bytes that it holds by urgency, and then in the order of the connection's
+    /// `turns`. With equal priorities, it would alternate for each packet.
+    pub(crate) fn set_priority(&mut self, urgency: u8, turns: &AtomicU32) {
+        if self.priority != Some((urgency, turns.load(Relaxed))) {
+            let turn = turns.fetch_add(1, Relaxed).wrapping_add(1);
+            self.priority = Some((urgency, turn));
+            let rank = (i32::from(urgency) << TURN_BITS) + (turn % (1 << TURN_BITS)) as i32;
             // Fails only if the stream has already ended.
-            let _ = self.stream.set_priority(-i32::from(urgency));
+            let _ = self.stream.set_priority(-rank);
         }
     }
 

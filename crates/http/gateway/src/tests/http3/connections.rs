@@ -161,20 +161,50 @@ async fn a_handover_answers_requests_that_are_on_their_way() {
 /// RFC 9218: what is urgent overtakes what was asked before.
 #[tokio::test]
 async fn an_urgent_response_overtakes_a_large_one() {
-    let front = open_front(Limits::default(), |request: Request| async move {
+    let mut front = open_front(Limits::default(), |request: Request| async move {
         match request.target.as_str() {
-            "/large" => text("x".repeat(30_000_000)),
+            "/large" => text("x".repeat(1_000_000)),
             _ => text("small"),
         }
     });
+    front.address = slow_relay(front.address).await;
     let caller = Caller::connect(&front).await;
-    let (mut stream, large) = caller.begin(&head("GET", "/large", &[("priority", "u=6")])).await;
+    let (mut stream, mut large) =
+        caller.begin(&head("GET", "/large", &[("priority", "u=6")])).await;
     stream.finish().unwrap();
-    let large = tokio::spawn(read(large));
+    large.read_exact(&mut vec![0; 50_000]).await.unwrap();
     let urgent = caller.ask(&head("GET", "/", &[("priority", "u=1")])).await.unwrap();
     assert_eq!(urgent.text(), "small");
-    assert!(!large.is_finished());
-    assert_eq!(large.await.unwrap().unwrap().content.len(), 30_000_000);
+    let received = caller.quic.stats().udp_rx.bytes;
+    assert!(received < 500_000, "it came after {received} bytes");
+    assert!(large.read_to_end(usize::MAX).await.unwrap().len() > 950_000);
+}
+
+/// Passes about a packet in each millisecond from `server`, so that QUIC always has bytes to send.
+async fn slow_relay(server: SocketAddr) -> SocketAddr {
+    let near = udp().await;
+    let far = udp().await;
+    let address = near.local_addr().unwrap();
+    tokio::spawn(async move {
+        near.connect(near.peek_sender().await.unwrap()).await.unwrap();
+        far.connect(server).await.unwrap();
+        tokio::join!(
+            forward(&near, &far, None),
+            forward(&far, &near, Some(Duration::from_micros(500)))
+        );
+    });
+    address
+}
+
+async fn forward(from: &UdpSocket, to: &UdpSocket, pause: Option<Duration>) {
+    let mut packet = [0; 2048];
+    while let Ok(bytes) = from.recv(&mut packet).await
+        && to.send(&packet[..bytes]).await.is_ok()
+    {
+        if let Some(pause) = pause {
+            tokio::time::sleep(pause).await;
+        }
+    }
 }
 
 /// RFC 9000 §8.1.2: with many handshakes under way, a viewer must show that its address is real.
