@@ -2,7 +2,7 @@
 //!
 //! The first living edge, by name, draws a new key every few hours. Every other edge asks that one
 //! each minute, and when nodes come or go, and takes over its keys, so nothing has to be delivered.
-//! The first edge asks the second one, for the keys that were drawn before it started. If edges
+//! The first two edges ask each other and merge their keys, so either can restart. If edges
 //! disagree for a while about which one is the first, viewers make full handshakes instead of
 //! resuming.
 
@@ -12,6 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use gateway::SessionKeys;
 use membership::Neighbours;
+use model::limits::TICKET_KEY_EVERY;
 use model::ticket_key::{TicketKey, TicketKeys};
 use model::{NodeName, Tier};
 use ports::Members;
@@ -36,18 +37,18 @@ pub(crate) async fn keep(
 ) {
     let mut changed = neighbours.changed();
     loop {
-        let other = first_other_edge(&neighbours, &me);
-        let is_first = other.as_ref().is_none_or(|other| me < *other);
-        let theirs = match &other {
+        let others = other_edges(&neighbours, &me);
+        let rank = others.partition_point(|other| *other < me);
+        let theirs = match others.first() {
             Some(other) => ask(&links, other).await,
             None => TicketKeys::default(),
         };
-        let mut known = match is_first || theirs.all().is_empty() {
-            true => keys.known().with(theirs.all().iter().cloned()),
+        let mut known = match rank <= 1 || theirs.all().is_empty() {
+            true => merge(&keys.known(), &theirs),
             false => theirs,
         };
         let now = Machine.since_1970().as_secs();
-        if is_first && known.are_due(now) {
+        if rank == 0 && known.are_due(now) {
             known = known.with([TicketKey {
                 drawn_at: now,
                 name: rand::random(),
@@ -62,12 +63,24 @@ pub(crate) async fn keep(
     }
 }
 
-/// The first living edge besides this node.
-fn first_other_edge(neighbours: &Neighbours, me: &NodeName) -> Option<NodeName> {
+/// Leaves out the keys that were drawn before one was due. An edge draws such a key at its start,
+/// before it sees the others, and it would displace one that viewers' tickets need.
+fn merge(own: &TicketKeys, theirs: &TicketKeys) -> TicketKeys {
+    let mut all = [own.all(), theirs.all()].concat();
+    all.sort_unstable();
+    all.dedup_by(|later, kept| later.drawn_at - kept.drawn_at < TICKET_KEY_EVERY.as_secs());
+    TicketKeys::default().with(all)
+}
+
+/// The living edges besides this node, by name.
+fn other_edges(neighbours: &Neighbours, me: &NodeName) -> Vec<NodeName> {
     let mesh = neighbours.mesh();
     let members = mesh.view.members().iter();
     let edges = members.filter(|member| member.tiers.contains(Tier::Edge) && member.name != *me);
-    edges.map(|member| &member.name).filter(|name| mesh.lives(name)).min().cloned()
+    let living = edges.map(|member| &member.name).filter(|name| mesh.lives(name));
+    let mut names = Vec::from_iter(living.cloned());
+    names.sort_unstable();
+    names
 }
 
 /// The keys that `edge` knows; none if it does not answer.
@@ -80,4 +93,19 @@ async fn ask(links: &Links, edge: &NodeName) -> TicketKeys {
         tracing::debug!(%edge, %error, "no session keys from this edge");
         TicketKeys::default()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_of_a_restarted_edge_displaces_none_and_one_that_was_due_does() {
+        let key = |hour: &u64| TicketKey { drawn_at: hour * 3_600, name: [0; 16], secret: [0; 32] };
+        let keys = |hours: &[u64]| TicketKeys::default().with(hours.iter().map(key));
+        for (drawn, expected) in [(6, [0, 6]), (11, [0, 6]), (12, [6, 12])] {
+            assert_eq!(merge(&keys(&[0, 6]), &keys(&[drawn])), keys(&expected));
+            assert_eq!(merge(&keys(&[drawn]), &keys(&[0, 6])), keys(&expected));
+        }
+    }
 }
