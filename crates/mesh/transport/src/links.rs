@@ -93,7 +93,8 @@ impl Links {
         let cannot_listen = |source| TransportError::Listen { address: listen, source };
         let accepting = tls::accepting(&credentials, protocols)?;
         let dialling = tls::dialling(&credentials, protocols)?;
-        let (mut config, runtime) = (EndpointConfig::default(), Arc::new(Batching::Always));
+        let runtime = Arc::new(Batching::Always);
+        let mut config = EndpointConfig::default();
         config.max_udp_payload_size(tls::DATAGRAM_BYTES_MAX).expect("a size that QUIC has");
         let endpoint = socket::bind(listen)
             .and_then(|socket| Endpoint::new(config, Some(accepting), socket, runtime))

@@ -26,7 +26,7 @@ const DELAY_MAX: Duration = Duration::from_micros(200);
 /// So many bytes in one poll fill most of their datagrams.
 const BULK_BYTES_MIN: usize = 8_000;
 
-/// The runtime, by which tasks wait. Each turn costs a system call.
+/// The runtime, and which of its tasks yield first. Each turn costs a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Batching {
     /// All of them: between nodes, one connection carries the bodies of many viewers.

@@ -22,7 +22,7 @@ const FULL_TRANSMIT: usize = 10;
 
 thread_local! {
     static BATCH: RefCell<Option<Batch>> = const { RefCell::new(None) };
- static SENT_BYTES: Cell<usize> = const { Cell::new(0) };
+    static SENT_BYTES: Cell<usize> = const { Cell::new(0) };
 }
 
 /// A socket whose user must call [`flush`] before it yields.
