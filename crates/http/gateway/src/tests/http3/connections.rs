@@ -163,7 +163,10 @@ async fn a_handover_answers_requests_that_are_on_their_way() {
 async fn an_urgent_response_overtakes_a_large_one() {
     let mut front = open_front(Limits::default(), |request: Request| async move {
         match request.target.as_str() {
-            "/large" => text("x".repeat(1_000_000)),
+            "/large" => {
+                let pieces = (0..100).map(|_| Ok(Chunk::Data(vec![0; 10_000].into())));
+                ok(Body::Stream { stream: stream::iter(pieces).boxed(), bytes: None })
+            }
             _ => text("small"),
         }
     });
@@ -184,6 +187,8 @@ async fn an_urgent_response_overtakes_a_large_one() {
 async fn slow_relay(server: SocketAddr) -> SocketAddr {
     let near = udp().await;
     let far = udp().await;
+    // This keeps the congestion window small.
+    socket2::SockRef::from(&far).set_recv_buffer_size(16 * 1024).unwrap();
     let address = near.local_addr().unwrap();
     tokio::spawn(async move {
         near.connect(near.peek_sender().await.unwrap()).await.unwrap();
