@@ -172,15 +172,18 @@ async fn an_urgent_response_overtakes_a_large_one() {
     });
     front.address = slow_relay(front.address).await;
     let caller = Caller::connect(&front).await;
-    let (mut stream, mut large) =
-        caller.begin(&head("GET", "/large", &[("priority", "u=6")])).await;
+    let (mut stream, large) = caller.begin(&head("GET", "/large", &[("priority", "u=6")])).await;
     stream.finish().unwrap();
-    large.read_exact(&mut vec![0; 50_000]).await.unwrap();
+    let large = tokio::spawn(read(large));
+    while caller.quic.stats().udp_rx.bytes < 50_000 && !large.is_finished() {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
     let urgent = caller.ask(&head("GET", "/", &[("priority", "u=1")])).await.unwrap();
     assert_eq!(urgent.text(), "small");
     let received = caller.quic.stats().udp_rx.bytes;
     assert!(received < 500_000, "it came after {received} bytes");
-    assert!(large.read_to_end(usize::MAX).await.unwrap().len() > 950_000);
+    assert!(!large.is_finished());
+    assert_eq!(large.await.unwrap().unwrap().content.len(), 1_000_000);
 }
 
 /// Passes about a packet in each millisecond from `server`, so that QUIC always has bytes to send.
