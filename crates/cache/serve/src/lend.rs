@@ -17,7 +17,7 @@ use model::limits::CHUNK_BYTES_MAX;
 use ports::body::Cut;
 use ports::{Body, BodyError, Chunk, Entry, Host};
 
-/// A reader's access to a cached body.
+/// A reader's access to a complete body.
 #[derive(Clone)]
 pub(crate) enum Loan {
     /// A body no larger than one chunk, owned by the reader.

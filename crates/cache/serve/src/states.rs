@@ -42,7 +42,7 @@ states! {
     /// A fill begins here: it asks the next of its sources.
     Ask => Ask | Classify | Stream | Store | Abort;
     /// It decides what an answer is, and who may read it.
-    Classify => Ask | Freshen | Split | Stream | Store | Abort;
+    Classify => Ask | Freshen | Split | Stream | Store | Done | Abort;
     /// It gives the stale copy a new head.
     Freshen => Store;
     /// It makes the manifest of a large object, and leaves the body to the fills of its slices.

@@ -16,6 +16,7 @@ use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Ent
 use super::{Abort, Fetch, Sources, Step, Target, resume};
 use crate::cache_request::{CacheRequest, Occasion};
 use crate::fill::{Opening, Sharing};
+use crate::lend::Loan;
 use crate::lineage::Lineage;
 
 /// A body that is arriving.
@@ -45,21 +46,27 @@ impl Fetch<'_> {
         &mut self,
         opening: Opening,
         body: Body,
-        mut parts: Option<EntryParts>,
+        parts: Option<EntryParts>,
     ) -> Step {
-        if let Body::Whole { chunks, bytes } = &body
-            && self.expected_bytes(&opening) == Some(*bytes)
-            && let Some(parts) = parts.take()
-        {
+        let (chunks, bytes) = match &body {
+            Body::Whole { chunks, bytes } if self.expected_bytes(&opening) == Some(*bytes) => {
+                (chunks, *bytes)
+            }
+            _ => return self.open(opening, body.into_stream(), parts),
+        };
+        if let Some(parts) = parts {
             // A piece would keep its whole buffer in memory. A small one is copied anyway.
             let pieces = chunks.iter().flat_map(|it| it.chunks(CHUNK_BYTES_MAX));
             let copies = || pieces.map(Bytes::copy_from_slice).collect();
-            let blocks = if Object::packs(*bytes) { chunks.to_vec() } else { copies() };
+            let blocks = if Object::packs(bytes) { chunks.to_vec() } else { copies() };
             if let Some(entry) = self.entry(parts, &opening, &opening.head, blocks) {
                 return Step::Store(entry, Arc::new(opening), None);
             }
+        } else if opening.is_private() && bytes <= CHUNK_BYTES_MAX as u64 {
+            self.writer.complete_with(Arc::new(opening), Loan::Own(chunks.clone()));
+            return Step::Done;
         }
-        self.open(opening, body.into_stream(), parts)
+        self.open(opening, body.into_stream(), None)
     }
 
     /// Publishes the head, and reserves the memory for a body that is to be stored.

@@ -17,7 +17,7 @@ pub(super) enum Content {
     Collected(Blocks),
     /// It is only streamed: what somebody still has to read is here.
     Passing(Passing),
-    /// It is complete, and held by the store.
+    /// It is complete, and held by the store unless it is small.
     Lent(Loan),
 }
 

@@ -140,7 +140,7 @@ impl Writer {
         inner.wake_readers();
     }
 
-    /// Marks the body as complete, and lets readers continue with the stored one. From now on, no
+    /// Marks the body as complete, and lets readers continue with `loan`. From now on, no
     /// request can join: a viewer who has the last byte may send the next request at once, and that
     /// one must look into the cache.
     pub(crate) fn complete_with(&self, opening: Arc<Opening>, loan: Loan) {

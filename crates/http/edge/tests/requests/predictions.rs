@@ -415,6 +415,17 @@ fn trace_shows_the_states_of_the_request_and_its_fill() {
     assert_eq!(states(), [miss, "ask (regional r1) → classify (304) → freshen → store → done"]);
 }
 
+#[test]
+fn private_body_that_arrives_with_its_head_is_not_streamed() {
+    let lab = lab(&(json!({}), json!({})), "cache-control:private");
+    lab.wires.spoil("r1", lab::Fault::Broken);
+    lab.wires.spoil("s1", lab::Fault::Broken);
+    let fill = trace(&lab).steps.into_iter().find(|it| it.step == "fill").unwrap().effect;
+    assert!(fill.ends_with("ask (origin) → classify (200) → done"), "{fill}");
+    assert_eq!(lab.get("e1", "/b").answer(), (200, "content".into()));
+    assert!(!lab.is_stored_anywhere("/b"));
+}
+
 fn trace(lab: &Lab) -> TracedSteps {
     let edge = lab.edge("e1").clone();
     let url = Url::parse("https://shop.example/a").unwrap();
