@@ -35,6 +35,12 @@ impl Default for Priority {
 impl Priority {
     /// Parses a `Priority` field. What is not valid counts as not said (RFC 9218 §4).
     pub(crate) fn parse(field: &[u8]) -> Priority {
+        // As browsers write it. The parser allocates.
+        if let [b'u', b'=', digit @ b'0'..=b'7', rest @ ..] = field
+            && matches!(rest, b"" | b", i")
+        {
+            return Priority { urgency: digit - b'0', is_incremental: !rest.is_empty() };
+        }
         let Ok(given) = Parser::new(field).parse::<Dictionary>() else {
             return Priority::default();
         };

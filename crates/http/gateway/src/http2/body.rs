@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use h2::SendStream;
 use http_core::body::Measured;
-use ports::{Body, BodyError, Chunk};
+use ports::{BodyError, Chunk};
 use serve::Delivery;
 
 use crate::http2::outflow::Outflow;
@@ -47,25 +47,18 @@ pub(crate) struct Outbody {
 
 impl Outbody {
     pub(crate) fn new(
-        body: Body,
+        body: Measured,
         delivery: Delivery,
         scheduled: Scheduled,
         stall: Duration,
         outflow: &Outflow,
     ) -> Outbody {
         let patience = Patience::new(&outflow.uptake, stall);
-        Outbody {
-            body: Measured::new(body),
-            held: None,
-            delivery,
-            scheduled,
-            patience,
-            was_polled: false,
-        }
+        Outbody { body, held: None, delivery, scheduled, patience, was_polled: false }
     }
 
     /// Whether the body was sent completely.
-    pub(crate) fn is_over(&self) -> bool {
+    fn is_over(&self) -> bool {
         self.held.is_none() && self.body.is_over()
     }
 
@@ -92,11 +85,6 @@ impl Outbody {
             End::Left | End::Stalled | End::Recalled => {}
         }
         Poll::Ready(end)
-    }
-
-    /// Ends the delivery of a response without a body.
-    pub(crate) fn finish(mut self) {
-        self.delivery.finish();
     }
 
     fn poll_pieces(

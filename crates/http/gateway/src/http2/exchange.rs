@@ -11,6 +11,7 @@ use futures_util::FutureExt;
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
 use http::{HeaderValue, Method, Request};
+use http_core::body::Measured;
 use model::limits::streams::RESET_DELAY;
 use model::test_switches::scaled;
 use ports::Interim;
@@ -108,14 +109,19 @@ impl Exchange {
         caller: &Caller,
         pulse: &Pulse,
     ) -> Option<Stage> {
-        let (head, body, delivery) = inbound::response(&self.method, answer);
-        let stream = self.respond.stream_id().as_u32().into();
-        let scheduled = pulse.outflow.scheduler.add(stream, self.priority.take(), head.headers());
-        let body = Outbody::new(body, delivery, scheduled, pulse.stall, &pulse.outflow);
-        match self.respond.send_response(head, body.is_over()) {
-            Ok(_) if body.is_over() => body.finish(),
-            Ok(stream) => return Some(Stage::Sending(body, stream)),
-            Err(error) => {
+        let (head, body, mut delivery) = inbound::response(&self.method, answer);
+        let body = Measured::new(body);
+        let scheduled = (!body.is_over()).then(|| {
+            let stream = self.respond.stream_id().as_u32().into();
+            pulse.outflow.scheduler.add(stream, self.priority.take(), head.headers())
+        });
+        match (self.respond.send_response(head, body.is_over()), scheduled) {
+            (Ok(_), None) => delivery.finish(),
+            (Ok(stream), Some(scheduled)) => {
+                let body = Outbody::new(body, delivery, scheduled, pulse.stall, &pulse.outflow);
+                return Some(Stage::Sending(body, stream));
+            }
+            (Err(error), _) => {
                 tracing::debug!(viewer = %caller, %error, "answer not begun");
                 self.respond.send_reset(Reason::INTERNAL_ERROR);
             }
