@@ -10,7 +10,7 @@ use http::header::{AUTHORIZATION, CONTENT_LOCATION, COOKIE, SET_COOKIE};
 use http::{HeaderMap, Method, StatusCode};
 use model::limits::VARY_FIELDS_MAX;
 use model::policy::{SetCookie, ShareDespiteCookie};
-use model::{Attributes, CachePolicy};
+use model::{Attributes, CachePolicy, RequestHeaders};
 
 use crate::directive::{CacheControl, RequestDirectives, Seconds};
 use crate::freshness::{self, Rules};
@@ -109,9 +109,9 @@ pub struct Obstacles {
 
 impl Obstacles {
     /// Those in a request with these headers beyond its cache key.
-    pub fn of(request: &HeaderMap) -> Obstacles {
+    pub fn of(request: &RequestHeaders) -> Obstacles {
         Obstacles {
-            no_store: RequestDirectives::of(request).no_store,
+            no_store: RequestDirectives::of_indexed(request).no_store,
             authorization: request.contains_key(AUTHORIZATION),
             cookie: request.contains_key(COOKIE),
         }
@@ -179,7 +179,7 @@ pub fn storable(
     if *method != Method::GET {
         return Err(Unstorable::Method);
     }
-    Storability::of(status, response, rules).terms(|| Obstacles::of(request))
+    Storability::of(status, response, rules).terms(|| Obstacles::of(&request.clone().into()))
 }
 
 /// The result for a request without obstacles. The rest is noted in `found` on the way.

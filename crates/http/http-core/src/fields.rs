@@ -74,8 +74,9 @@ fn append_all(
     parse_name: impl Fn(&[u8]) -> Result<HeaderName, Flaw>,
 ) -> Result<usize, Flaw> {
     let mut bytes = 0;
-    for line in split(lines) {
-        let (name, value) = line?;
+    let mut rest = &lines[..];
+    while !rest.is_empty() {
+        let (name, value) = take_line(&mut rest)?;
         let name = parse_name(name)?;
         bytes += name.as_str().len() + value.len();
         let value = HeaderValue::from_maybe_shared(lines.slice_ref(value));
@@ -109,18 +110,14 @@ pub fn fit_a_response(fields: &HeaderMap) -> bool {
     fields.len() <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX
 }
 
-/// The name and the trimmed value of each line.
-fn split(mut rest: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Flaw>> {
-    #[inline]
-    fn take<'a>(rest: &mut &'a [u8]) -> Result<(&'a [u8], &'a [u8]), Flaw> {
-        let all = std::mem::take(rest);
-        let length = memchr::memchr(b'\n', all).ok_or(Flaw::LineEnd)?;
-        let line = all[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
-        let colon = colon(line)?;
-        *rest = &all[length + 1..];
-        Ok((&line[..colon], trimmed(&line[colon + 1..])))
-    }
-    std::iter::from_fn(move || (!rest.is_empty()).then(|| take(&mut rest)))
+/// Takes the name and the trimmed value of the first line off `rest`.
+#[inline(always)]
+fn take_line<'a>(rest: &mut &'a [u8]) -> Result<(&'a [u8], &'a [u8]), Flaw> {
+    let length = memchr::memchr(b'\n', rest).ok_or(Flaw::LineEnd)?;
+    let line = rest[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
+    let colon = colon(line)?;
+    *rest = &rest[length + 1..];
+    Ok((&line[..colon], trimmed(&line[colon + 1..])))
 }
 
 /// Removes fields from `trailers` that must not come after a body.
@@ -147,6 +144,7 @@ pub fn disconnect(headers: &mut HeaderMap) {
 }
 
 /// The index of the colon behind the name.
+#[inline]
 fn colon(line: &[u8]) -> Result<usize, Flaw> {
     if line.first().is_some_and(|first| is_blank(*first)) {
         return Err(Flaw::Folded);

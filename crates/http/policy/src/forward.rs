@@ -155,9 +155,9 @@ pub fn forwarded_target(behavior: &CacheBehavior, behalf: Behalf, path: &Path) -
 pub fn beyond_the_key<'a>(
     behavior: &CacheBehavior,
     headers: &'a RequestHeaders,
-) -> Cow<'a, HeaderMap> {
+) -> Cow<'a, RequestHeaders> {
     let policy = &behavior.cache_policy;
-    let mut left = Cow::Borrowed(&**headers);
+    let mut left = Cow::Borrowed(headers);
     for name in policy.headers.listed() {
         left.to_mut().remove(name.as_header());
     }
@@ -338,11 +338,11 @@ mod tests {
     fn credentials_in_the_key_do_not_prevent_sharing() {
         let mut behavior = CacheBehavior::to_origin("main");
         let sent = fields("authorization:x|cookie:a=1|accept:y");
-        assert_eq!(*beyond_the_key(&behavior, &sent.clone().into()), sent);
+        assert_eq!(**beyond_the_key(&behavior, &sent.clone().into()), sent);
         behavior.cache_policy.headers = KeyHeaders::Whitelist(names(&["Authorization"]));
         behavior.cache_policy.cookies = Names::Whitelist(listed(&["a"]));
-        assert_eq!(*beyond_the_key(&behavior, &sent.clone().into()), fields("accept:y"));
+        assert_eq!(**beyond_the_key(&behavior, &sent.clone().into()), fields("accept:y"));
         let more = fields("cookie:a=1; b=2");
-        assert_eq!(*beyond_the_key(&behavior, &more.clone().into()), more);
+        assert_eq!(**beyond_the_key(&behavior, &more.clone().into()), more);
     }
 }

@@ -106,9 +106,11 @@ fn combined(line: &Line<'_>, out: &mut Vec<u8>) {
 
 /// Writes `text` between quotes as nginx does.
 fn quoted(text: &[u8], out: &mut Vec<u8>) {
-    let is_special = |byte: &u8| matches!(byte, b'"' | b'\\' | 0..0x20 | 0x7f..);
+    let is_special = |byte: &u8| (*byte == b'"') | (*byte == b'\\') | !(0x20..0x7f).contains(byte);
+    // Without an early exit, the compiler tests many bytes at once.
+    let has_special = text.iter().fold(false, |found, byte| found | is_special(byte));
     let mut rest = text;
-    while let Some(at) = rest.iter().position(is_special) {
+    while has_special && let Some(at) = rest.iter().position(is_special) {
         out.extend(&rest[..at]);
         write!(out, "\\x{:02X}", rest[at]).expect("memory takes everything");
         rest = &rest[at + 1..];

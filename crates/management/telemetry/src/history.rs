@@ -46,7 +46,7 @@ pub struct History {
     countries: Arc<dyn Countries>,
     pending: Mutex<Pending>,
     /// Requests and bytes of the last second. Workers count here, so it has a lock of its own.
-    origins: Mutex<HashMap<DistributionName, [u64; 2]>>,
+    origins: Mutex<BTreeMap<DistributionName, [u64; 2]>>,
     /// What has left `pending` since the start.
     by_site: Mutex<BTreeMap<String, Totals>>,
     traffic: Mutex<(Database, pending::Minutes)>,
@@ -90,7 +90,7 @@ impl History {
 
     /// Dates what workers have counted, and the requests that came too fast.
     pub(crate) fn end_second(&self, now: Duration, uncounted: u64) {
-        let origins = Vec::from_iter(lock(&self.origins).drain());
+        let origins = mem::take(&mut *lock(&self.origins));
         let mut pending = lock(&self.pending);
         for (site, [origin_requests, origin_bytes]) in origins {
             pending.count(

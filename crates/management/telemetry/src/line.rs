@@ -183,7 +183,7 @@ pub fn new_request_id() -> http::HeaderValue {
 pub(crate) fn hex(number: u128, out: &mut Vec<u8>) {
     let digits = number.to_be_bytes().map(|byte| [byte >> 4, byte & 15]);
     let digits = digits.as_flattened().iter();
-    out.extend(digits.map(|digit| HEX[usize::from(*digit)].to_ascii_lowercase()));
+    out.extend(digits.map(|digit| digit + if *digit < 10 { b'0' } else { b'a' - 10 }));
 }
 
 /// Writes an address.

@@ -16,6 +16,7 @@ impl Moment {
     }
 
     /// Time since `earlier`; zero if `earlier` is later than this moment.
+    #[inline]
     pub const fn since(self, earlier: Moment) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }

@@ -1,16 +1,16 @@
 //! The cache key: a strong hash of everything that tells two resources apart.
 
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 /// A cache key: 256 bits, so that no viewer can find two URLs with the same key.
-#[derive(
-    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct CacheKey([u8; 32]);
 
 impl CacheKey {
     /// Hashes `parts` in order, each prefixed with its length: two different lists of parts never
     /// have the same key.
+    #[inline]
     pub fn of(parts: &[&[u8]]) -> CacheKey {
         let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
         for part in parts {
@@ -31,8 +31,16 @@ impl CacheKey {
     }
 
     /// The key's place on a hash ring.
+    #[inline]
     pub fn ring_point(&self) -> u64 {
         u64::from_be_bytes(self.0.as_chunks().0[0])
+    }
+}
+
+/// A key is a strong hash already, so a table needs only a part of it.
+impl Hash for CacheKey {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.ring_point());
     }
 }
 

@@ -76,6 +76,7 @@ impl<F> Head<F> {
 
 impl Head<Fields> {
     /// The head with its fields unpacked.
+    #[inline]
     pub fn unpacked(&self) -> Head {
         self.with(self.headers.unpack())
     }
@@ -105,6 +106,7 @@ impl Object {
 
     /// A response to cache. Unless it [packs](Object::packs) `body`, the pieces must not be parts
     /// of larger buffers, which would stay in memory with them.
+    #[inline]
     pub fn new(attributes: Arc<Attributes>, tags: Tags, head: &Head, body: Vec<Bytes>) -> Object {
         let body_bytes = body.iter().map(|piece| piece.len() as u64).sum();
         let (fields, pieces) = match Object::packs(body_bytes) {

@@ -131,11 +131,13 @@ const USUAL_BYTES: usize = 1024;
 
 impl Fields {
     /// Packs a copy of `headers`.
+    #[inline]
     pub fn pack(headers: &HeaderMap) -> Fields {
         Fields::pack_with(headers, &[])
     }
 
     /// Packs a copy of `headers` and `body` into one allocation.
+    #[inline]
     pub fn pack_with(headers: &HeaderMap, body: &[Bytes]) -> Fields {
         let mut packed = Vec::with_capacity(USUAL_BYTES);
         packed.put_u8(u8::try_from(headers.len()).unwrap_or(u8::MAX));

@@ -328,6 +328,7 @@ impl Distribution {
     }
 
     /// The behavior at index `place` of the list, or the default one if there is none.
+    #[inline]
     pub fn behavior_at(&self, place: Option<usize>) -> &CacheBehavior {
         let listed = place.and_then(|place| self.cache_behaviors.get(place));
         listed.unwrap_or(&self.default_cache_behavior)

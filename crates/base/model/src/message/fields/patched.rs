@@ -142,6 +142,7 @@ impl Patched {
     }
 
     /// The same fields in a map.
+    #[inline]
     pub fn unpack(mut self) -> HeaderMap {
         let added = Bytes::from(std::mem::take(&mut self.added));
         let mut headers = HeaderMap::with_capacity(self.stored.count() + ROOM);

@@ -24,16 +24,20 @@ pub struct PoolMember {
 }
 
 /// Whether `name` is one of these fields.
+#[inline]
 pub fn is_internal(name: &HeaderName) -> bool {
-    name == IMPLICIT_VARY || name == REWRITTEN_FROM || name == TEMPLATE || name == POOL_MEMBER
+    name.as_str().starts_with("shoal-")
+        && [&IMPLICIT_VARY, &REWRITTEN_FROM, &TEMPLATE, &POOL_MEMBER].contains(&name)
 }
 
 /// Removes all of them: from what an origin or a function sends, and from what a viewer gets.
+#[inline]
 pub fn remove_internal(response: &mut HeaderMap) {
     remove_where(response, is_internal);
 }
 
 /// The names of the request headers that select the response, although `Vary` lacks them.
+#[inline]
 pub fn implicit_vary(response: &HeaderMap) -> impl Iterator<Item = &[u8]> {
     response.get_all(&IMPLICIT_VARY).into_iter().map(HeaderValue::as_bytes)
 }
