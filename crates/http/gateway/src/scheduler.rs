@@ -6,6 +6,8 @@
 //!
 //! Most responses find the connection free. They are never listed.
 
+mod download;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -24,10 +26,6 @@ const QUANTUM: u64 = 32 * 1024;
 /// The same for images, and for what is not incremental. Most then arrive whole, one after another,
 /// instead of all at the end.
 const LARGE_QUANTUM: u64 = 256 * 1024;
-/// After so many bytes, all but a page's code is a download: browsers give one the urgency of a page.
-const DOWNLOAD_BYTES: u64 = 4 * 1024 * 1024;
-/// That of Firefox's images, with which it then shares the connection.
-const DOWNLOAD_URGENCY: u8 = 5;
 /// So few bytes go first if a response begins or resumes with them: a 304, an event, or the pong of
 /// a WebSocket (RFC 9218 §11).
 const MESSAGE_BYTES: usize = 1_200;
@@ -56,6 +54,7 @@ struct Listed {
     priority: Priority,
     round: Round,
     is_image: bool,
+    is_download: bool,
     is_ready: bool,
     has_message: bool,
     task: Waker,
@@ -77,6 +76,7 @@ pub(crate) struct Scheduled {
     field: Option<HeaderValue>,
     content_type: Option<HeaderValue>,
     sent_bytes: u64,
+    is_download: bool,
     is_listed: bool,
     /// Whether it has sent nothing since it last had no bytes.
     was_idle: bool,
@@ -112,6 +112,7 @@ impl Scheduler {
         Scheduled {
             scheduler: self.clone(),
             stream,
+            is_download: field.as_ref().is_some_and(|it| download::is_clicked(it, response)),
             field,
             content_type,
             sent_bytes: 0,
@@ -179,6 +180,10 @@ impl State {
     /// visible too, so it ends its turn first: half an image is no contentful paint.
     fn update(&mut self, stream: u64, update: Update) -> bool {
         let Some(listed) = self.listed.get_mut(&stream) else { return false };
+        if listed.is_download {
+            listed.priority = download::demoted(update.apply(listed.priority));
+            return true;
+        }
         let old = listed.priority;
         let new = update.apply(old);
         listed.priority = new;
@@ -266,7 +271,7 @@ impl Scheduled {
     pub(crate) fn note_sent(&mut self, bytes: u64) {
         self.sent_bytes += bytes;
         self.was_idle = false;
-        if (self.sent_bytes - bytes..self.sent_bytes).contains(&DOWNLOAD_BYTES) {
+        if self.sent_bytes > download::BYTES_MIN && !self.is_download {
             self.demote_download();
         }
         if self.is_listed {
@@ -299,7 +304,8 @@ impl Scheduled {
             None => Priority::of_type(self.content_type()),
         };
         let update = state.updates.iter().find(|(stream, _)| *stream == self.stream);
-        update.map_or(first, |(_, update)| update.apply(first))
+        let asked = update.map_or(first, |(_, update)| update.apply(first));
+        if self.is_download { download::demoted(asked) } else { asked }
     }
 
     /// Returns whether it is the first.
@@ -312,6 +318,7 @@ impl Scheduled {
             priority,
             round,
             is_image: self.content_type().starts_with(b"image/"),
+            is_download: self.is_download,
             is_ready: true,
             has_message: false,
             task: cx.waker().clone(),
@@ -329,11 +336,13 @@ impl Scheduled {
         is_first
     }
 
-    fn demote_download(&self) {
-        if Priority::of_type(self.content_type()).is_incremental {
-            let old = self.priority_in(&lock(&self.scheduler.state));
-            let new = Priority { urgency: old.urgency.max(DOWNLOAD_URGENCY), is_incremental: true };
-            self.scheduler.update(self.stream, Update::Whole(new));
+    fn demote_download(&mut self) {
+        let mut state = lock(&self.scheduler.state);
+        let old = self.priority_in(&state);
+        self.is_download = download::is_large(self.sent_bytes, self.content_type(), old);
+        if let Some(listed) = state.listed.get_mut(&self.stream).filter(|_| self.is_download) {
+            listed.is_download = true;
+            listed.priority = download::demoted(old);
         }
     }
 

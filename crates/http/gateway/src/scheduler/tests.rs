@@ -75,9 +75,52 @@ fn download_does_not_starve_a_page() {
 #[test]
 fn download_that_has_never_waited_is_demoted_too() {
     let mut download = Arc::<Scheduler>::default().add(0, None, &HeaderMap::new());
-    for (bytes, urgency) in [(DOWNLOAD_BYTES, 3), (1, DOWNLOAD_URGENCY)] {
+    for (bytes, urgency) in [(download::BYTES_MIN, 3), (1, download::URGENCY)] {
         download.note_sent(bytes);
         assert_eq!(download.urgency(), urgency);
+    }
+}
+
+fn response(priority: &'static str, name: &'static str, value: &'static str) -> Scheduled {
+    let line = (HeaderName::from_static(name), HeaderValue::from_static(value));
+    let field = Some(HeaderValue::from_static(priority));
+    Arc::<Scheduler>::default().add(0, field, &HeaderMap::from_iter([line]))
+}
+
+#[test]
+fn file_behind_a_link_is_a_download_from_its_first_byte() {
+    for (priority, name, value, urgency) in [
+        ("u=0, i", "content-disposition", "Attachment; filename=a.csv", 5),
+        ("u=0, i", "content-type", "application/zip", 5),
+        ("u=0, i", "content-disposition", "inline", 0),
+        ("u=0, i", "content-type", "text/html", 0),
+        ("u=0, i", "content-type", "application/xhtml+xml", 0),
+        ("u=0", "content-type", "application/octet-stream", 0),
+        ("u=1, i", "content-disposition", "attachment", 1),
+    ] {
+        assert_eq!(response(priority, name, value).urgency(), urgency, "{priority} {value}");
+    }
+}
+
+#[test]
+fn update_does_not_raise_a_download_again() {
+    for has_waited in [false, true] {
+        let mut download = response("u=1, i", "content-type", "application/zip");
+        _ = download.poll_turn(50_000, !has_waited, &Context::from_waker(Waker::noop()));
+        download.note_sent(5 << 20);
+        for (field, urgency) in [(b"u=0", 5), (b"u=7", 7)] {
+            download.scheduler.update(0, Update::Whole(Priority::parse(field)));
+            assert_eq!(download.urgency(), urgency);
+        }
+    }
+}
+
+#[test]
+fn large_video_segment_stays_ahead_of_the_next_one() {
+    for (priority, mib, urgency) in [("u=3", 16, 3), ("u=3", 17, 5), ("u=3, i", 5, 5)] {
+        let mut segment = response(priority, "content-type", "video/mp4");
+        segment.note_sent(mib << 20);
+        assert_eq!(segment.urgency(), urgency, "{priority} {mib}");
     }
 }
 
