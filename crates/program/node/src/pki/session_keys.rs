@@ -2,7 +2,7 @@
 //!
 //! The first living edge, by name, draws a new key every few hours. Every other edge asks that one
 //! each minute, and when nodes come or go, and takes over its keys, so nothing has to be delivered.
-//! The first two edges ask each other and merge their keys, so either can restart. If edges
+//! The first three edges ask each other and merge their keys, so any two can restart. If edges
 //! disagree for a while about which one is the first, viewers make full handshakes instead of
 //! resuming.
 
@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use gateway::SessionKeys;
 use membership::Neighbours;
 use model::limits::TICKET_KEY_EVERY;
@@ -21,6 +22,8 @@ use wire::hello::Kind;
 
 use crate::system::host::Machine;
 
+/// The edges that ask each other.
+const MERGING_EDGES: usize = 3;
 /// The longest pause between two questions.
 const ASK_EVERY: Duration = Duration::from_secs(60);
 /// The shortest one, after nodes have come or gone.
@@ -39,13 +42,12 @@ pub(crate) async fn keep(
     loop {
         let others = other_edges(&neighbours, &me);
         let rank = others.partition_point(|other| *other < me);
-        let theirs = match others.first() {
-            Some(other) => ask(&links, other).await,
-            None => TicketKeys::default(),
-        };
-        let mut known = match rank <= 1 || theirs.all().is_empty() {
-            true => merge(&keys.known(), &theirs),
-            false => theirs,
+        let merges = rank < MERGING_EDGES;
+        let asked = others.iter().take(if merges { MERGING_EDGES - 1 } else { 1 });
+        let answers = join_all(asked.map(|edge| ask(&links, edge))).await;
+        let mut known = match &answers[..] {
+            [theirs] if !merges && !theirs.all().is_empty() => theirs.clone(),
+            all => all.iter().fold(keys.known(), |known, theirs| merge(&known, theirs)),
         };
         let now = Machine.since_1970().as_secs();
         if rank == 0 && known.are_due(now) {
@@ -57,7 +59,10 @@ pub(crate) async fn keep(
             tracing::debug!("new key for TLS session tickets");
         }
         keys.replace(known, now);
-        tokio::time::sleep(ASK_SOON).await;
+        // A new process asks as soon as it sees another edge, which may be the next to restart.
+        if !others.is_empty() {
+            tokio::time::sleep(ASK_SOON).await;
+        }
         // Both an error, when the node stops, and the end of the pause mean to ask again.
         let _ = tokio::time::timeout(ASK_EVERY, changed.changed()).await;
     }
