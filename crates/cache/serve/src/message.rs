@@ -84,12 +84,14 @@ impl From<HeaderMap> for Headers {
 }
 
 impl Headers {
-    /// The value of the first field called `name`.
+    /// The value of the first field called `name`. It is a copy, which does not keep the read
+    /// buffer of a connection from being reused.
     pub fn get(&self, name: Common) -> Option<HeaderValue> {
-        match self {
-            Headers::Map(headers) => headers.get(name.as_header()).cloned(),
-            Headers::Patched(patched) => HeaderValue::from_bytes(patched.get(name)?).ok(),
-        }
+        let value = match self {
+            Headers::Map(headers) => headers.get(name.as_header())?.as_bytes(),
+            Headers::Patched(patched) => patched.get(name)?,
+        };
+        HeaderValue::from_bytes(value).ok()
     }
 
     /// Sets a field that only the origin may have set before. The `value` is printable ASCII.

@@ -2,10 +2,11 @@
 
 use http::header::REFERER;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::LogFormat;
 use model::fields::Common;
 use policy::rules::jwt;
-use ports::Said;
 use ports::account::TOLD;
+use ports::{Account, Said};
 use serve::Headers;
 
 use crate::Edge;
@@ -27,8 +28,7 @@ pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
     }
     let bytes = (request.head_size.bytes + request.sent.target.len()) as u64;
     let bytes = bytes + request.body.bytes().unwrap_or_default();
-    let is_json =
-        request.site().logging.as_ref().is_some_and(|it| it.format == model::LogFormat::Json);
+    let is_json = request.site().logging.as_ref().is_some_and(|it| it.format == LogFormat::Json);
     let viewer = request.viewer.filter(|_| is_json || stream.is_some());
     let country = viewer.and_then(|viewer| edge.ports.countries.of(viewer.address()));
     let told = |name: &HeaderName| {
@@ -65,8 +65,13 @@ fn referer(request: &ViewerRequest) -> Option<HeaderValue> {
         .ok()
 }
 
-/// Notes the header of the response.
-pub(crate) fn finish(said: &mut Said, status: StatusCode, headers: &Headers) {
+/// Notes the header of the response, if a log has columns for it.
+pub(crate) fn finish(account: &mut Account, status: StatusCode, headers: &Headers) {
+    let Some(said) = &mut account.said else { return };
+    let logging = account.target.as_ref().and_then(|it| it.distribution.logging.as_ref());
+    if said.stream.is_none() && logging.is_some_and(|it| it.format == LogFormat::Combined) {
+        return;
+    }
     let line = |name: usize, value: usize| name + ": ".len() + value + "\r\n".len();
     let lines: usize = match headers {
         Headers::Map(map) => map.iter().map(|(n, v)| line(n.as_str().len(), v.len())).sum(),

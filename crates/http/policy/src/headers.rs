@@ -103,13 +103,10 @@ const fn framing(option: Framing) -> &'static str {
 
 /// RFC 6797 §6.1.
 fn transport_security(given: &TransportSecurity) -> Option<HeaderValue> {
-    let mut text = format!("max-age={}", given.max_age_seconds);
-    if given.include_subdomains {
-        text.push_str("; includeSubDomains");
-    }
-    if given.preload {
-        text.push_str("; preload");
-    }
+    let subdomains = if given.include_subdomains { "; includeSubDomains" } else { "" };
+    let preload = if given.preload { "; preload" } else { "" };
+    let text = ["max-age=", itoa::Buffer::new().format(given.max_age_seconds), subdomains, preload]
+        .concat();
     HeaderValue::try_from(text).ok()
 }
 

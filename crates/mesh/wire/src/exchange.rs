@@ -343,7 +343,8 @@ fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed>
     if fields.len() > RESPONSE_FIELDS_MAX + HEADER_FIELDS_MAX {
         return Err(Malformed::Value("number of header fields"));
     }
-    let mut map = HeaderMap::with_capacity(fields.len());
+    // With room for those that a tier adds.
+    let mut map = HeaderMap::with_capacity(fields.len() + fields.len() / 2);
     for (Raw(name), Raw(value)) in fields {
         let value = frame.slice_ref(value);
         let name = HeaderName::try_from(name).map_err(|_| Malformed::Value("header name"))?;

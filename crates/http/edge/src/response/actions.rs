@@ -163,7 +163,5 @@ pub(super) fn logs(Exchange { edge, account, .. }: &mut Exchange, response: &mut
         rollout::count(edge, response, account);
         rehearsal::observe::passed(response, account);
     }
-    if let Some(said) = &mut account.said {
-        access_log::finish(said, response.status, &response.headers);
-    }
+    access_log::finish(account, response.status, &response.headers);
 }

@@ -95,14 +95,16 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
 
 /// Moves these lines from the headers of `question` into its fields.
 pub(super) fn decode(question: &mut Question) {
-    if question.headers.uncommon(is_internal).is_empty() {
+    let lines = Vec::from_iter(question.headers.iter().filter(|(name, _)| is_internal(name)));
+    if lines.is_empty() {
         return;
     }
-    let map: &HeaderMap = &question.headers;
-    let text = |name: &str| map.get(name)?.to_str().ok();
+    let get =
+        |name: &str| lines.iter().find(|(it, _)| it.as_str() == name).map(|(_, value)| *value);
+    let text = |name: &str| get(name)?.to_str().ok();
     question.version = text(VERSION).and_then(|it| it.parse().ok()).unwrap_or_default();
-    question.selection = map.get(BEHAVIOR).map(|pattern| {
-        Box::new(Selection { path_pattern: pattern.clone(), origin: map.get(ORIGIN).cloned() })
+    question.selection = get(BEHAVIOR).map(|pattern| {
+        Box::new(Selection { path_pattern: pattern.clone(), origin: get(ORIGIN).cloned() })
     });
     question.delta = text(DELTA_PATH).and_then(|path| {
         let mut hashes = [[0; 32]; 2];
@@ -112,13 +114,13 @@ pub(super) fn decode(question: &mut Question) {
     question.headers.metadata = RequestMetadata {
         port: question.headers.metadata.port,
         has_raw_query: text(RAW_QUERY) == Some(question.tier.as_str()),
-        is_prefetch: map.contains_key(PREFETCH),
-        is_background: map.contains_key(BACKGROUND),
-        is_unknown_viewer: map.contains_key(UNKNOWN_VIEWER),
+        is_prefetch: get(PREFETCH).is_some(),
+        is_background: get(BACKGROUND).is_some(),
+        is_unknown_viewer: get(UNKNOWN_VIEWER).is_some(),
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
         image: text(IMAGE).and_then(Transform::parse),
-        request_id: map.get(REQUEST_ID).cloned().map(Arc::new),
-        rule_headers: map.get(RULE_HEADERS).cloned().map(Arc::new),
+        request_id: get(REQUEST_ID).cloned().map(Arc::new),
+        rule_headers: get(RULE_HEADERS).cloned().map(Arc::new),
     };
     remove_internal(&mut question.headers);
 }
