@@ -15,7 +15,7 @@ use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::fields::{NameSet, stored};
 use model::object::Head;
 use model::{
-    Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party,
+    Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, NodeName, Party,
     RequestHeaders, Tags, Tier,
 };
 use policy::SharedRequest;
@@ -41,6 +41,8 @@ pub struct CacheRequest {
     pub tier: Tier,
     /// What the response is for.
     pub purpose: Purpose,
+    /// The node that has sent it, if that is another one.
+    pub peer: Option<NodeName>,
     /// When it may get a stale copy.
     pub accept_stale: AcceptStale,
     /// The client that the fetch is counted for.

@@ -9,8 +9,8 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
-use model::LogPosition;
 use model::limits::CATCH_UP;
+use model::{LogPosition, NodeName};
 use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, Interim};
 use wire::exchange::{Answer, Failure, Mode, Question};
@@ -47,10 +47,11 @@ pub fn decline(world: &World, question: &Question, uptime: Duration) -> Option<A
 /// Answers a peer's question. Interim responses before the answer go to `interim`.
 pub fn answer(
     world: &Arc<World>,
+    peer: NodeName,
     question: Question,
     interim: Option<Interim>,
 ) -> BoxFuture<'_, (Answer, Body)> {
-    find_answer(world, question, interim).boxed()
+    find_answer(world, Some(peer), question, interim).boxed()
 }
 
 /// The same for a question of this node to itself.
@@ -59,11 +60,12 @@ pub fn answer_self(
     question: Question,
     interim: Option<Interim>,
 ) -> BoxFuture<'static, (Answer, Body)> {
-    async move { find_answer(&world, question, interim).await }.boxed()
+    async move { find_answer(&world, None, question, interim).await }.boxed()
 }
 
 async fn find_answer(
     world: &Arc<World>,
+    peer: Option<NodeName>,
     mut question: Question,
     interim: Option<Interim>,
 ) -> (Answer, Body) {
@@ -76,7 +78,7 @@ async fn find_answer(
     }
     let trace = trace::join(world, &mut question.headers);
     let delta = question.delta.take();
-    let Some(request) = cache_request(world, question, interim) else {
+    let Some(request) = cache_request(world, peer, question, interim) else {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
     let mut account =
@@ -117,6 +119,7 @@ async fn find_answer(
 
 fn cache_request(
     world: &World,
+    peer: Option<NodeName>,
     question: Question,
     interim: Option<Interim>,
 ) -> Option<Box<CacheRequest>> {
@@ -134,6 +137,7 @@ fn cache_request(
         key: resolved.key(&headers),
         tier: question.tier,
         purpose: Purpose::Peer,
+        peer,
         accept_stale: question.accept_stale,
         party: question.party,
         resolved,

@@ -247,6 +247,7 @@ impl ViewerRequest {
             mode: Mode::Collapse,
             may_pass: matches!(self.kind, Kind::Viewer | Kind::Own | Kind::Fragment),
             hedge_id: None,
+            peer: None,
             tier: Tier::Edge,
             purpose: if self.kind == Kind::Prefetch { Purpose::Prefetch } else { Purpose::Viewer },
             party: self.party(),

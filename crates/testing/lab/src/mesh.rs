@@ -332,7 +332,7 @@ impl Lab {
             hedge_id: None,
             accept_stale: wire::exchange::AcceptStale::Never,
         };
-        self.finish(async move { serve::peer::answer(&world, question, None).await.0 })
+        self.finish(async move { serve::peer::answer_self(world, question, None).await.0 })
     }
 
     /// Adds a task.

@@ -156,8 +156,8 @@ impl ports::Peers for End {
         let world = wires.worlds.lock().unwrap()[to].clone();
         let protocol = wires.protocol.lock().unwrap().unwrap_or(u16::MAX);
         let question = Question::decode(&question.encode_for(protocol).unwrap()).unwrap();
-        let is_far = wires.worlds.lock().unwrap()[&self.from.parse::<NodeName>().unwrap()].region
-            != world.region;
+        let from: NodeName = self.from.parse().unwrap();
+        let is_far = wires.worlds.lock().unwrap()[&from].region != world.region;
         let delay = world.host.sleep(*wires.rtt.lock().unwrap() * u32::from(is_far));
         async move {
             delay.await;
@@ -171,7 +171,7 @@ impl ports::Peers for End {
                 Some(Fault::Unreachable) => return Err(PeerError::Unreachable("cut".into())),
                 Some(Fault::Broken) => return Err(PeerError::Broken("reset".into())),
                 Some(Fault::TimedOut) => {
-                    serve::peer::answer(&world, question, interim).now_or_never();
+                    serve::peer::answer(&world, from, question, interim).now_or_never();
                     return Err(PeerError::Broken("timed out".into()));
                 }
                 Some(Fault::Says(answer, content)) => {
@@ -179,7 +179,7 @@ impl ports::Peers for End {
                     return Ok(PeerAnswer { answer, body });
                 }
             };
-            let (answer, body) = serve::peer::answer(&world, question, interim).await;
+            let (answer, body) = serve::peer::answer(&world, from, question, interim).await;
             let answer = Answer::decode(&answer.for_protocol(protocol).encode()).unwrap();
             let body = body.into_stream();
             let body = match cut {

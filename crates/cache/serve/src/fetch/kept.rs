@@ -133,7 +133,7 @@ impl Fetch<'_> {
         }
         keys.retain(|key| (*key == request.key) == fields.is_empty());
         let search = (may_search && self.may_search())
-            .then(|| Search::plan(world, request, &keys, Fallback::Nothing))??;
+            .then(|| Search::plan(world, request, &keys, Fallback::Nothing, None))??;
         let found = search.find(world, &keys, Filter::Keepable).await;
         found.filter(|(key, entry)| !entry.is_object() || suits(key, entry))
     }

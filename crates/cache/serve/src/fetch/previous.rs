@@ -6,14 +6,14 @@
 use std::sync::Arc;
 
 use model::limits::RESUMED_SLICES_MIN;
-use model::{CacheKey, Tier};
+use model::{CacheKey, NodeName, Tier};
 use ports::{CachedResponse, Entry};
 use wire::transfer::Filter;
 
 use super::{Fetch, Sources, Step, Target};
 use crate::cache::gate::Judge;
 use crate::cache::{keep, lookup, slices};
-use crate::cache_request::CacheBypass;
+use crate::cache_request::{CacheBypass, Purpose};
 use crate::fill::{Absent, Opening};
 use crate::manifest::Manifest;
 use crate::transfer::may_mean_missing;
@@ -38,7 +38,24 @@ impl Fetch<'_> {
         if self.stale().and_then(|it| it.copy()).is_some_and(|it| !self.may_be_fresher(it)) {
             return None;
         }
-        Search::plan(self.world, self.request, &self.wanted_keys(), fallback)
+        Search::plan(
+            self.world,
+            self.request,
+            &self.wanted_keys(),
+            fallback,
+            self.peer_without_copy(),
+        )
+    }
+
+    /// The peer that has asked for all of this object, without validators.
+    fn peer_without_copy(&self) -> Option<&NodeName> {
+        let request = self.request;
+        request.peer.as_ref().filter(|_| {
+            matches!(self.target, Target::Object { .. })
+                && request.purpose == Purpose::Peer
+                && request.slice.is_none()
+                && !request.speaks_of_a_copy()
+        })
     }
 
     fn wanted_keys(&self) -> Vec<CacheKey> {

@@ -91,6 +91,7 @@ fn original_request(world: &World, request: &CacheRequest) -> CacheRequest {
     let as_peer = CacheRequest {
         headers,
         purpose: Purpose::Peer,
+        peer: None,
         asked: Method::GET,
         arrived_at: world.host.now(),
         settles_for: Some(request.since),

@@ -44,12 +44,14 @@ pub(crate) struct Search {
 }
 
 impl Search {
-    /// The search for the entry of `request` under one of `keys`, if one is worth it.
+    /// The search for the entry of `request` under one of `keys`, if one is worth it. It leaves
+    /// out the node `except`.
     pub(crate) fn plan(
         world: &World,
         request: &CacheRequest,
         keys: &[CacheKey],
         fallback: Fallback,
+        except: Option<&NodeName>,
     ) -> Option<Search> {
         let mesh = world.members.mesh();
         if mesh.view.members().len() == 1 || !world.tiers.may_vote() {
@@ -76,7 +78,7 @@ impl Search {
                 &mesh,
                 &keys,
                 PEERS_MAX << usize::from(is_lost),
-                &pays,
+                &|peer| except != Some(&peer.name) && pays(peer),
             );
         }
         let timeouts = if is_lost { Timeouts::LONG } else { Timeouts::SHORT };
@@ -190,6 +192,9 @@ fn add_candidates(
     let is_source = |it: &&Member| {
         it.name != world.name && it.tiers.may_vote() && mesh.lives(&it.name) && pays(it)
     };
+    if !view.members().iter().any(|it| is_source(&it)) {
+        return;
+    }
     let owners = view.previous_owners(region, keys).into_iter().map(|seat| view.member(seat));
     let last = world.fills.searches.last_source().and_then(|name| view.seat_of(&name));
     let mut others = Vec::from_iter(view.members().iter().filter(|it| it.region == *region));

@@ -73,6 +73,17 @@ fn moved_copy_keeps_its_position_age_proof_and_tags() {
 }
 
 #[test]
+fn shield_asks_its_regional_only_for_a_copy_that_it_revalidates() {
+    let lab = Lab::of(&["e1 eu edge", "r1 eu regional", "s1 eu shield"]);
+    lab.origin.otherwise(|seen| Reply::new(FRESH, "one").or_not_modified(seen));
+    assert!(!searches(&lab, "/a"));
+    lab.evict("s1", "/a");
+    lab.wait(601);
+    assert!(searches(&lab, "/a"));
+    assert_eq!(lab.origin.seen()[1].headers["if-none-match"], "\"1\"");
+}
+
+#[test]
 fn purge_that_either_end_knows_keeps_the_copy_from_moving() {
     for (end, is_committed) in [(0, true), (1, true), (0, false), (1, false)] {
         let lab = lab();

@@ -160,8 +160,8 @@ impl Service for Dispatcher {
     fn channel(&self, from: PeerIdentity, kind: Kind, channel: Channel) -> BoxFuture<'static, ()> {
         match self.parts.get() {
             Some(parts) if kind == Kind::Exchange => {
-                exchange::answer(parts.world.clone(), channel, parts.gossip.now().since_start())
-                    .boxed()
+                let uptime = parts.gossip.now().since_start();
+                exchange::answer(parts.world.clone(), from.name, channel, uptime).boxed()
             }
             Some(parts) if kind == Kind::Transfer => {
                 exchange::answer_transfer(parts.world.clone(), from.name, channel).map(drop).boxed()

@@ -185,8 +185,13 @@ fn failure(error: LinkError) -> PeerError {
 }
 
 /// Answers one question, unless the peer cancels it first.
-pub(crate) async fn answer(world: Arc<World>, mut channel: Channel, uptime: Duration) {
-    if let Some((answer, body)) = prepare(&world, &mut channel, uptime).await
+pub(crate) async fn answer(
+    world: Arc<World>,
+    from: NodeName,
+    mut channel: Channel,
+    uptime: Duration,
+) {
+    if let Some((answer, body)) = prepare(&world, from, &mut channel, uptime).await
         && let Err(error) = send(channel.sender, answer, body).await
     {
         tracing::debug!(%error, "the asker left before the end of the body");
@@ -210,6 +215,7 @@ pub(crate) async fn answer_transfer(
 /// Finds the answer. Meanwhile it passes on hints, and admits the stream if that takes a while.
 async fn prepare(
     world: &Arc<World>,
+    from: NodeName,
     channel: &mut Channel,
     uptime: Duration,
 ) -> Option<(Answer, Body)> {
@@ -219,7 +225,7 @@ async fn prepare(
     let mut answering = pin!(match Question::decode(&frame) {
         Ok(question) => match serve::peer::decline(world, &question, uptime) {
             Some(answer) => return Some((answer, Body::Empty)),
-            None => serve::peer::answer(world, question, Some(interims.teller())),
+            None => serve::peer::answer(world, from, question, Some(interims.teller())),
         },
         Err(error) => {
             tracing::debug!(%error, "a question that does not decode");

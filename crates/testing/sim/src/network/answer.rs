@@ -20,7 +20,7 @@ use crate::mutants::{Mutant, forget_the_dead};
 /// Handles one stream to its end.
 pub(super) async fn take(listener: Listener, caller: NodeName, call: Call, line: Line) {
     match call {
-        Call::Exchange => question(&listener, line).await.unwrap_or_default(),
+        Call::Exchange => question(&listener, caller, line).await.unwrap_or_default(),
         Call::Transfer => transfer(&listener, caller, line).await.unwrap_or_default(),
         Call::Ask => ask(&listener, line).await.unwrap_or_default(),
         Call::Limits => limits(&listener, line).await.unwrap_or_default(),
@@ -37,10 +37,10 @@ pub(super) async fn take(listener: Listener, caller: NodeName, call: Call, line:
 }
 
 /// Answers a request for an object. Returns `None` if the stream ended early.
-async fn question(listener: &Listener, mut line: Line) -> Option<()> {
+async fn question(listener: &Listener, caller: NodeName, mut line: Line) -> Option<()> {
     let frame = line.back.next().await?.ok()?;
     let question = Question::decode(&frame).ok()?;
-    let (answer, body) = serve::peer::answer(&listener.world, question, None).await;
+    let (answer, body) = serve::peer::answer(&listener.world, caller, question, None).await;
     respond(line, answer.encode(), body).await
 }
 
