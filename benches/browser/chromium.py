@@ -25,7 +25,8 @@ FLAGS = [
     "--window-size=1280,900",
 ]
 # A new browser keeps the CPUs busy for a while.
-START_SECONDS = 1
+START_SECONDS_MAX = 4
+POLL_SECONDS = 0.25
 
 
 @dataclass(frozen=True)
@@ -42,7 +43,7 @@ class Driver:
         wanted = {"goog:chromeOptions": {"args": flags}, "timeouts": {"script": 120_000}}
         session = "/" + self.call("", {"capabilities": {"alwaysMatch": wanted}})["sessionId"]
         try:
-            time.sleep(START_SECONDS)
+            wait_until_idle()
             self.call(f"{session}/url", {"url": f"https://{HOST}{path}"})
             return self.call(f"{session}/execute/sync", {"script": script, "args": []})
         finally:
@@ -61,6 +62,21 @@ def start(home: Path) -> Iterator[Driver]:
     digest = hashlib.sha256(base64.b64decode("".join(key.splitlines()[1:-1]))).digest()
     driver = Driver(free_port(), base64.b64encode(digest).decode())
     (home / "driver").mkdir()
-    with running([program("chromedriver"), f"--port={driver.port}"], home / "driver") as process:
+    # A real browser does not take the CPUs from the link and the server.
+    command = ["nice", program("chromedriver"), f"--port={driver.port}"]
+    with running(command, home / "driver") as process:
         process.wait_until(lambda: accepts(driver.port))
         yield driver
+
+
+def wait_until_idle() -> None:
+    """Until the machine uses less than a fifth of one CPU."""
+    for _ in range(round(START_SECONDS_MAX / POLL_SECONDS)):
+        before = busy_seconds()
+        time.sleep(POLL_SECONDS)
+        if busy_seconds() - before < POLL_SECONDS / 5:
+            return
+
+
+def busy_seconds() -> float:
+    return sum(map(int, Path("/proc/stat").read_text().split()[1:4])) / 100
