@@ -59,9 +59,7 @@ impl Ring {
     /// The owner of `key`, then its successors: distinct, at most [`OWNERS_MAX`], and empty if the
     /// ring is empty.
     pub(crate) fn owners(&self, key: &CacheKey) -> &[Seat] {
-        // With one member any token will do, and the search for the same one is faster.
-        let point = if self.owners == 1 { 0 } else { key.ring_point() };
-        self.tokens.get(&point).map_or(&[], |token| &token.owners[..self.owners])
+        self.tokens.get(&key.ring_point()).map_or(&[], |token| &token.owners[..self.owners])
     }
 
     /// The same, each with the distance from `key` to its next token.

@@ -26,9 +26,6 @@ const RECORD_BYTES: usize = 16 * 1024;
 const SMALL_RECORD_BYTES: usize = 1_400;
 /// So many records at the start of a connection are small: the first two round trips.
 const SMALL_RECORDS: usize = 32;
-/// If so many bytes are left after a full record, they become a shorter one. The frames of a large
-/// body are about as long as records, so each of them would leave as many to be copied.
-const SHORT_RECORD_BYTES_MIN: usize = RECORD_BYTES / 4;
 /// Bytes for one write: all that the streams may pass on, with the headers of its frames.
 const BATCH_BYTES: usize = OUTFLOW_BYTES_MAX as usize + 2 * RECORD_BYTES;
 /// Bytes that rustls may keep: a batch, with the headers and tags of its records.
@@ -102,7 +99,7 @@ impl<S: Socket> Shared<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Encrypts the records that the batch and `slices` make, and returns how many bytes of
+    /// Encrypts the full records that the batch and `slices` make, and returns how many bytes of
     /// `slices` are in them.
     fn encrypt(&mut self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
         let Some(tls) = self.stream.tls() else { return Ok(0) };
@@ -110,11 +107,7 @@ impl<S: Socket> Shared<S> {
         let slice = |at: usize| slices.get(at).map_or(&[][..], |slice| &slice[..]);
         let parts = [&self.batch[self.written..], slice(0), slice(1)];
         let bytes = parts.iter().map(|part| part.len()).sum::<usize>();
-        let kept = match bytes % RECORD_BYTES {
-            SHORT_RECORD_BYTES_MIN.. if bytes > RECORD_BYTES => 0,
-            rest => rest,
-        };
-        let mut left = (bytes - kept).min(BATCH_BYTES - self.encrypted);
+        let mut left = (bytes - bytes % RECORD_BYTES).min(BATCH_BYTES - self.encrypted);
         if left == 0 || self.small_records_left > 0 {
             return Ok(0);
         }
