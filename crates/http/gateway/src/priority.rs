@@ -5,11 +5,12 @@ use sfv::{Dictionary, ListEntry, Parser};
 /// The number of urgencies.
 pub(crate) const URGENCIES: usize = 8;
 /// The beginning of a type, its urgency, and whether it is incremental.
-const BY_TYPE: [(&str, u8, bool); 9] = [
+const BY_TYPE: [(&str, u8, bool); 10] = [
     ("text/html", 0, true),
     ("text/css", 0, false),
     ("text/javascript", 1, false),
     ("application/javascript", 1, false),
+    ("application/x-javascript", 1, false),
     ("application/wasm", 1, false),
     ("font/", 1, false),
     ("image/", 4, true),
@@ -59,11 +60,15 @@ impl Priority {
     /// That of a response with `content_type`, for a client that states none: first what a page
     /// needs for its first paint, and media last.
     pub(crate) fn of_type(content_type: &[u8]) -> Priority {
-        let known =
-            BY_TYPE.into_iter().find(|(start, ..)| content_type.starts_with(start.as_bytes()));
+        let known = BY_TYPE.into_iter().find(|(start, ..)| has_prefix(content_type, start));
         let (_, urgency, is_incremental) = known.unwrap_or(("", 3, true));
         Priority { urgency, is_incremental }
     }
+}
+
+/// Whether a header's `value` begins with `prefix`, in any case.
+pub(crate) fn has_prefix(value: &[u8], prefix: &str) -> bool {
+    value.get(..prefix.len()).is_some_and(|it| it.eq_ignore_ascii_case(prefix.as_bytes()))
 }
 
 /// A viewer's change of a priority.

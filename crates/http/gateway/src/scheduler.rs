@@ -18,7 +18,7 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use http_core::lock;
 use model::limits::streams::VIEWER_STREAMS_MAX;
 
-use crate::priority::{Priority, URGENCIES, Update};
+use crate::priority::{Priority, URGENCIES, Update, has_prefix};
 
 static PRIORITY: HeaderName = HeaderName::from_static("priority");
 /// Bytes of one turn.
@@ -317,7 +317,7 @@ impl Scheduled {
         let new = || Listed {
             priority,
             round,
-            is_image: self.content_type().starts_with(b"image/"),
+            is_image: has_prefix(self.content_type(), "image/"),
             is_download: self.is_download,
             is_ready: true,
             has_message: false,
@@ -337,12 +337,12 @@ impl Scheduled {
     }
 
     fn demote_download(&mut self) {
-        let mut state = lock(&self.scheduler.state);
-        let old = self.priority_in(&state);
-        self.is_download = download::is_large(self.sent_bytes, self.content_type(), old);
-        if let Some(listed) = state.listed.get_mut(&self.stream).filter(|_| self.is_download) {
+        self.is_download = download::is_large(self.sent_bytes, self.content_type());
+        if self.is_download
+            && let Some(listed) = lock(&self.scheduler.state).listed.get_mut(&self.stream)
+        {
             listed.is_download = true;
-            listed.priority = download::demoted(old);
+            listed.priority = download::demoted(listed.priority);
         }
     }
 

@@ -4,16 +4,20 @@
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue};
 
-use crate::priority::Priority;
+use crate::priority::{Priority, has_prefix};
 
 /// After so many bytes, all but a page's code is one.
 pub(super) const BYTES_MIN: u64 = 4 * 1024 * 1024;
-/// The same for video that a player wants in order: its next segment must not overtake it.
+/// The same for video: a player's next segment must not overtake it.
 const SEGMENT_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// That of Firefox's images, with which it then shares the connection.
 pub(super) const URGENCY: u8 = 5;
 /// The `Priority` with which browsers follow a link.
 const NAVIGATION: &[u8] = b"u=0, i";
+/// Subtypes of `application/`, or their suffixes after a `+`, that browsers do not save.
+const DISPLAYED: [&str; 6] = ["json", "xml", "pdf", "javascript", "x-javascript", "wasm"];
+/// The beginnings of other types that they do save.
+const SAVED: [&str; 5] = ["text/csv", "image/tiff", "video/x-", "video/vnd.", "video/quicktime"];
 
 /// Whether a link has led to a `response` that is no page, if its request had that `priority`.
 #[inline]
@@ -22,9 +26,8 @@ pub(super) fn is_clicked(priority: &HeaderValue, response: &HeaderMap) -> bool {
 }
 
 /// Whether a response has become one by its `sent_bytes`.
-pub(super) fn is_large(sent_bytes: u64, content_type: &[u8], priority: Priority) -> bool {
-    let may_be_segment = content_type.starts_with(b"video/") && !priority.is_incremental;
-    let bytes_max = if may_be_segment { SEGMENT_BYTES_MAX } else { BYTES_MIN };
+pub(super) fn is_large(sent_bytes: u64, content_type: &[u8]) -> bool {
+    let bytes_max = if has_prefix(content_type, "video/") { SEGMENT_BYTES_MAX } else { BYTES_MIN };
     sent_bytes > bytes_max && Priority::of_type(content_type).is_incremental
 }
 
@@ -34,14 +37,11 @@ pub(super) fn demoted(asked: Priority) -> Priority {
 }
 
 fn is_file(response: &HeaderMap) -> bool {
-    let after = |name: HeaderName, start: &[u8]| {
-        let (head, rest) = response.get(name)?.as_bytes().split_at_checked(start.len())?;
-        head.eq_ignore_ascii_case(start).then_some(rest)
-    };
-    let is_for_pages = |subtype: &[u8]| {
-        let names = ["json", "xhtml", "xml", "javascript", "wasm"];
-        names.iter().any(|it| subtype.starts_with(it.as_bytes()))
-    };
-    after(CONTENT_DISPOSITION, b"attachment").is_some()
-        || after(CONTENT_TYPE, b"application/").is_some_and(|it| !is_for_pages(it))
+    let get = |name: HeaderName| response.get(name).map_or(&[][..], HeaderValue::as_bytes);
+    let content_type = get(CONTENT_TYPE);
+    let mut parts = content_type.split(|byte| matches!(byte, b'/' | b'+'));
+    let is_displayed = |part: &[u8]| DISPLAYED.iter().any(|it| has_prefix(part, it));
+    has_prefix(get(CONTENT_DISPOSITION), "attachment")
+        || SAVED.iter().any(|it| has_prefix(content_type, it))
+        || has_prefix(content_type, "application/") && !parts.any(is_displayed)
 }

@@ -53,6 +53,7 @@ fn urgent_responses_go_first_and_incremental_ones_take_turns() {
         (["i", "i", "i"], "012012012"),
         (["u=3", "u=3", "i"], "002012112"),
         (["image/png", "text/javascript", "text/css"], "222111000"),
+        (["text/plain", "application/x-javascript", "Text/CSS"], "222111000"),
         (["image/png", "image/png", "image/png"], "001122012"),
         (["u=2", "text/css", "u=4"], "000111222"),
     ] {
@@ -92,6 +93,11 @@ fn file_behind_a_link_is_a_download_from_its_first_byte() {
     for (priority, name, value, urgency) in [
         ("u=0, i", "content-disposition", "Attachment; filename=a.csv", 5),
         ("u=0, i", "content-type", "application/zip", 5),
+        ("u=0, i", "content-type", "application/epub+zip", 5),
+        ("u=0, i", "content-type", "text/csv; charset=utf-8", 5),
+        ("u=0, i", "content-type", "video/x-msvideo", 5),
+        ("u=0, i", "content-type", "application/pdf", 0),
+        ("u=0, i", "content-type", "application/problem+json", 0),
         ("u=0, i", "content-disposition", "inline", 0),
         ("u=0, i", "content-type", "text/html", 0),
         ("u=0, i", "content-type", "application/xhtml+xml", 0),
@@ -117,7 +123,7 @@ fn update_does_not_raise_a_download_again() {
 
 #[test]
 fn large_video_segment_stays_ahead_of_the_next_one() {
-    for (priority, mib, urgency) in [("u=3", 16, 3), ("u=3", 17, 5), ("u=3, i", 5, 5)] {
+    for (priority, mib, urgency) in [("u=3", 16, 3), ("u=3", 17, 5), ("u=1, i", 5, 1)] {
         let mut segment = response(priority, "content-type", "video/mp4");
         segment.note_sent(mib << 20);
         assert_eq!(segment.urgency(), urgency, "{priority} {mib}");
