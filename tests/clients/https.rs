@@ -18,6 +18,7 @@ mod grpc;
 mod ordered;
 mod imported;
 mod backup;
+mod tickets;
 
 const SHOP: &str = "shop.example";
 const BANK: &str = "bank.example";
@@ -44,7 +45,8 @@ impl Site {
         certify(at, "both", &[SHOP, BANK])?;
         let config = secured_by(at, "both");
         let specs = names.iter().map(|name| Spec::new(name, "eu", "edge,regional,shield"));
-        let stage = Stage::set_with(&specs.collect::<Vec<_>>(), 1, &config).await?;
+        let voters = if names.len() < 3 { 1 } else { 3 };
+        let stage = Stage::set_with(&specs.collect::<Vec<_>>(), voters, &config).await?;
         let door = stage.anyone()?.https()?;
         let site = Site { stage, directory, door };
         site.publish("shop", SHOP, json!({})).await?;
@@ -152,30 +154,6 @@ fn a_renewed_certificate_is_served_without_a_restart() {
         eventually("the new certificate is served", async || {
             let (code, _, err) = site.curl(SHOP, &[]).await?;
             ensure!(code == 0, "{err}");
-            Ok(())
-        })
-        .await?;
-        site.stage.end().await
-    });
-}
-
-#[test]
-fn a_session_resumes_on_another_node() {
-    with("openssl", async || {
-        let site = Site::with_nodes(&["all-eu-1", "all-eu-2"]).await?;
-        let doors: Vec<SocketAddr> =
-            site.stage.running().map(Process::https).collect::<Result<_>>()?;
-        eventually("both nodes have the same key", async || {
-            for (door, session, expect) in
-                [(doors[0], "-sess_out", "New, TLS"), (doors[1], "-sess_in", "Reused, TLS")]
-            {
-                let to = format!("-connect {door} -servername {SHOP} {session} session");
-                let ask = format!("printf 'GET /page HTTP/1.0\r\nHost: {SHOP}\r\n\r\n'");
-                let line = format!("{ask} | openssl s_client {to} -ign_eof");
-                let output = run("sh", &["-c", &line], site.directory.path()).await?;
-                let said = String::from_utf8_lossy(&output.stdout);
-                ensure!(said.contains(expect) && said.contains("/page version"), "{said}");
-            }
             Ok(())
         })
         .await?;

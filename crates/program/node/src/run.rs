@@ -194,6 +194,14 @@ async fn serve_tls(
     foundation: &Foundation,
     services: &Services,
 ) -> anyhow::Result<Option<Arc<tokio::sync::Mutex<Supply>>>> {
+    if foundation.me.tiers.contains(Tier::Edge) || doors.certificates.is_some() {
+        let session_keys = doors.session_keys.clone();
+        foundation.dispatcher.session_keys.get_or_init(|| session_keys.clone());
+        let links = foundation.links.clone();
+        let name = foundation.me.name.clone();
+        let keys = session_keys::keep(session_keys, links, services.neighbours.clone(), name);
+        tasks.spawn(keys.map(Ok));
+    }
     let Some(certificates) = doors.certificates.clone() else { return Ok(None) };
     services.certificates.get_or_init(|| certificates.clone());
     let (follow, world) = (services.follow.clone(), services.world.clone());
@@ -203,10 +211,5 @@ async fn serve_tls(
     let open = move || Supply::open(sources, published, delivery);
     let supply = Arc::new(tokio::sync::Mutex::new(spawn_blocking(open).await?));
     tasks.spawn(viewers::keep_certificates(supply.clone(), certificates, world, follow));
-    let session_keys = doors.session_keys.clone();
-    foundation.dispatcher.session_keys.get_or_init(|| session_keys.clone());
-    let (links, name) = (foundation.links.clone(), foundation.me.name.clone());
-    let keys = session_keys::keep(session_keys, links, services.neighbours.clone(), name);
-    tasks.spawn(keys.map(Ok));
     Ok(Some(supply))
 }

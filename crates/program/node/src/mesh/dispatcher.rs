@@ -38,7 +38,7 @@ pub(crate) struct Dispatcher {
     pub(crate) group: Group,
     /// Set once they run. They need the links, which need the dispatcher.
     pub(crate) parts: OnceLock<Arc<Parts>>,
-    /// Set if this node serves viewers over TLS.
+    /// Set if this node is an edge, or has a port for HTTPS.
     pub(crate) session_keys: OnceLock<Arc<SessionKeys>>,
 }
 

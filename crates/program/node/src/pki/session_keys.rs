@@ -1,10 +1,9 @@
 //! Keeps the keys for TLS session tickets the same on all edges.
 //!
-//! The first living edge, by name, draws a new key every few hours. Every other edge asks that one
-//! each minute, and when nodes come or go, and takes over its keys, so nothing has to be delivered.
-//! The first three edges ask each other and merge their keys, so any two can restart. If edges
-//! disagree for a while about which one is the first, viewers make full handshakes instead of
-//! resuming.
+//! The first living edge, by name, draws a new key every few hours. Every edge asks the first three
+//! each minute, and when nodes come or go, and merges their keys. So nothing has to be delivered,
+//! and any two can restart. If edges disagree for a while about which ones are the first, viewers
+//! make full handshakes instead of resuming.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,8 +21,8 @@ use wire::hello::Kind;
 
 use crate::system::host::Machine;
 
-/// The edges that ask each other.
-const MERGING_EDGES: usize = 3;
+/// The edges whose keys count.
+const SOURCE_EDGES: usize = 3;
 /// The longest pause between two questions.
 const ASK_EVERY: Duration = Duration::from_secs(60);
 /// The shortest one, after nodes have come or gone.
@@ -31,7 +30,8 @@ const ASK_SOON: Duration = Duration::from_secs(2);
 /// How long an edge may take to answer.
 const ANSWER: Duration = Duration::from_secs(5);
 
-/// Follows the keys of the other edges until the future is dropped.
+/// Follows the keys of the other edges until the future is dropped. An edge without HTTPS must do
+/// so too, since it may be the first.
 pub(crate) async fn keep(
     keys: Arc<SessionKeys>,
     links: Links,
@@ -42,13 +42,13 @@ pub(crate) async fn keep(
     loop {
         let others = other_edges(&neighbours, &me);
         let rank = others.partition_point(|other| *other < me);
-        let merges = rank < MERGING_EDGES;
-        let asked = others.iter().take(if merges { MERGING_EDGES - 1 } else { 1 });
-        let answers = join_all(asked.map(|edge| ask(&links, edge))).await;
-        let mut known = match &answers[..] {
-            [theirs] if !merges && !theirs.all().is_empty() => theirs.clone(),
-            all => all.iter().fold(keys.known(), |known, theirs| merge(&known, theirs)),
-        };
+        let is_source = rank < SOURCE_EDGES;
+        let asked = others.iter().take(SOURCE_EDGES - usize::from(is_source));
+        let mut answers = join_all(asked.map(|edge| ask(&links, edge))).await;
+        if is_source || answers.iter().all(|it| it.all().is_empty()) {
+            answers.push(keys.known());
+        }
+        let mut known = merge(&answers);
         let now = Machine.since_1970().as_secs();
         if rank == 0 && known.are_due(now) {
             known = known.with([TicketKey {
@@ -70,8 +70,8 @@ pub(crate) async fn keep(
 
 /// Leaves out the keys that were drawn before one was due. An edge draws such a key at its start,
 /// before it sees the others, and it would displace one that viewers' tickets need.
-fn merge(own: &TicketKeys, theirs: &TicketKeys) -> TicketKeys {
-    let mut all = [own.all(), theirs.all()].concat();
+fn merge(answers: &[TicketKeys]) -> TicketKeys {
+    let mut all = Vec::from_iter(answers.iter().flat_map(TicketKeys::all).cloned());
     all.sort_unstable();
     all.dedup_by(|later, kept| later.drawn_at - kept.drawn_at < TICKET_KEY_EVERY.as_secs());
     TicketKeys::default().with(all)
@@ -109,8 +109,8 @@ mod tests {
         let key = |hour: &u64| TicketKey { drawn_at: hour * 3_600, name: [0; 16], secret: [0; 32] };
         let keys = |hours: &[u64]| TicketKeys::default().with(hours.iter().map(key));
         for (drawn, expected) in [(6, [0, 6]), (11, [0, 6]), (12, [6, 12])] {
-            assert_eq!(merge(&keys(&[0, 6]), &keys(&[drawn])), keys(&expected));
-            assert_eq!(merge(&keys(&[drawn]), &keys(&[0, 6])), keys(&expected));
+            assert_eq!(merge(&[keys(&[0, 6]), keys(&[drawn])]), keys(&expected));
+            assert_eq!(merge(&[keys(&[drawn]), keys(&[0, 6])]), keys(&expected));
         }
     }
 }
