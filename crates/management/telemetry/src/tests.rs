@@ -191,6 +191,19 @@ fn the_combined_form_is_that_of_nginx() {
 }
 
 #[test]
+fn each_format_of_a_rollout_has_one_file() {
+    let home = tempfile::tempdir().unwrap();
+    let keeper = keeper(home.path());
+    for (millis, format) in (1_100..).zip(["combined", "json"].repeat(5)) {
+        let took = Duration::from_millis(millis);
+        keeper.record(Account { took, ..account(&json!({ "format": format })) }.into());
+    }
+    keeper.close();
+    let lines = |file| fs::read_to_string(file).unwrap().lines().count();
+    assert_eq!(Vec::from_iter(files(home.path()).into_iter().map(lines)), [5, 5]);
+}
+
+#[test]
 fn what_a_disk_refuses_is_counted_and_what_an_earlier_process_wrote_is_compressed() {
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("file");

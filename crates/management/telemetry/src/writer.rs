@@ -32,9 +32,8 @@ pub(crate) struct Writer {
     /// Where their files are. Without it, lines go to the standard output.
     directory: Option<Directory>,
     sink: Box<dyn Sink>,
-    sheets: HashMap<DistributionName, Sheet>,
-    /// Earlier ones, whose last lines are not written yet.
-    over: Vec<Sheet>,
+    /// The oldest first. During a rollout, each version of `logging` has one.
+    sheets: HashMap<DistributionName, Vec<Sheet>>,
     waiting: usize,
     date: Stamp,
     /// Of the last request: a random number, plus the number of requests.
@@ -51,10 +50,10 @@ impl Writer {
         sink: Box<dyn Sink>,
         complete: Sender<PathBuf>,
     ) -> Writer {
-        let (sheets, over, date) = Default::default();
+        let (sheets, date) = Default::default();
         let dice = RandomState::new();
         let id = u128::from(dice.hash_one(&edge)) << 64;
-        Writer { edge, directory, sink, sheets, over, waiting: 0, date, id, dice, complete }
+        Writer { edge, directory, sink, sheets, waiting: 0, date, id, dice, complete }
     }
 
     /// Writes down a request that ended then, if its distribution has a log.
@@ -69,18 +68,17 @@ impl Writer {
         let logging = target.distribution.logging.as_ref().filter(|logging| logging.enabled);
         let Some(logging) = logging else { return };
         let name = &target.distribution.name;
-        let new = || {
+        let sheets = self.sheets.entry(name.clone()).or_default();
+        let open = sheets.iter().rposition(|it| it.is_kept(logging) && !it.is_over(ended));
+        let at = open.unwrap_or_else(|| {
             let names = (logging.prefix.as_str(), name.as_str());
             let path = self.directory.as_ref().map(|directory| directory.file(names, ended));
-            Sheet::new(logging.clone(), path, ended)
-        };
-        let sheet = self.sheets.entry(name.clone()).or_insert_with(new);
-        if sheet.is_over(ended) || !sheet.is_kept(logging) {
-            self.over.push(std::mem::replace(sheet, new()));
-        }
+            sheets.push(Sheet::new(logging.clone(), path, ended));
+            sheets.len() - 1
+        });
         let (edge, date, with_cookies) = (&self.edge, &self.date, logging.include_cookies);
         let line = Line { account, said, edge, ended, date, id: self.id, with_cookies };
-        self.waiting += sheet.add(&line);
+        self.waiting += sheets[at].add(&line);
     }
 
     /// Hands over the record for a real-time log, if there is one and the dice say so.
@@ -104,14 +102,16 @@ impl Writer {
     /// lost, if any, and why.
     pub(crate) fn flush(&mut self, now: Duration) -> Result<(), (u64, io::Error)> {
         self.waiting = 0;
-        let all = self.sheets.values_mut().chain(&mut self.over);
+        let all = self.sheets.values_mut().flatten();
         let failed = all.filter_map(|sheet| sheet.flush().err());
         let failed = failed.reduce(|(before, _), (more, error)| (before + more, error));
-        let over = self.sheets.extract_if(|_, sheet| sheet.is_over(now)).map(|(_, sheet)| sheet);
-        for path in self.over.drain(..).chain(over).filter_map(Sheet::close) {
+        let over =
+            self.sheets.values_mut().flat_map(|all| all.extract_if(.., |it| it.is_over(now)));
+        for path in over.filter_map(Sheet::close) {
             // If nobody compresses it any more, the next process will.
             drop(self.complete.send(path));
         }
+        self.sheets.retain(|_, all| !all.is_empty());
         failed.map_or(Ok(()), Err)
     }
 }
