@@ -43,7 +43,8 @@ fn deploy(kind: &str, keys: &str) {
     let mut programs = vec!["/usr/sbin/nginx", "chromium", "chromedriver", "firefox-esr"];
     programs.extend(tools.iter().map(String::as_str));
     with_all(&programs, async || {
-        let _turn = stage::turn().await?;
+        // Three browsers and the computation of deltas keep two CPUs busy.
+        let _turn = stage::turn_alone().await?;
         let directory = tempfile::Builder::new().prefix("shoal-apps-").tempdir()?;
         let directory = directory.path();
         let origin = route::free_address()?;
