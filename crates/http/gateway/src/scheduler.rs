@@ -7,6 +7,7 @@
 //! Most responses find the connection free. They are never listed.
 
 mod download;
+mod share;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
@@ -17,8 +18,10 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use http_core::lock;
 use model::limits::streams::VIEWER_STREAMS_MAX;
+use tokio::time::Instant;
 
 use crate::priority::{Priority, URGENCIES, Update, has_prefix};
+use share::MinimumShare;
 
 static PRIORITY: HeaderName = HeaderName::from_static("priority");
 /// Bytes of one turn.
@@ -48,6 +51,7 @@ struct State {
     /// For each urgency, that of the responses that are not incremental.
     sequential: [Round; URGENCIES],
     last_round: u64,
+    share: MinimumShare,
 }
 
 struct Listed {
@@ -57,6 +61,8 @@ struct Listed {
     is_download: bool,
     is_ready: bool,
     has_message: bool,
+    /// When it was first seen to wait for a more urgent one.
+    passed_over_at: Option<Instant>,
     task: Waker,
 }
 
@@ -204,7 +210,8 @@ impl State {
             false => (it.urgency(), self.sequential[usize::from(it.urgency())].number),
         };
         let ready = self.listed.iter().filter(|(_, it)| it.is_ready);
-        ready.min_by_key(|(_, it)| (!it.has_message, rank(it))).map(|(stream, _)| *stream)
+        let key = |stream, it: &Listed| (!it.has_message, self.share.turn != stream, rank(it));
+        ready.min_by_key(|(stream, it)| key(Some(**stream), it)).map(|(stream, _)| *stream)
     }
 }
 
@@ -291,7 +298,9 @@ impl Scheduled {
 
     /// The urgency of the bytes that it has now.
     pub(crate) fn urgency(&self) -> u8 {
-        if self.has_message { 0 } else { self.priority_in(&lock(&self.scheduler.state)).urgency }
+        let state = lock(&self.scheduler.state);
+        let overtakes = self.has_message || state.share.turn == Some(self.stream);
+        if overtakes { 0 } else { self.priority_in(&state).urgency }
     }
 
     fn priority_in(&self, state: &State) -> Priority {
@@ -321,6 +330,7 @@ impl Scheduled {
             is_download: self.is_download,
             is_ready: true,
             has_message: false,
+            passed_over_at: None,
             task: cx.waker().clone(),
         };
         let listed = state.listed.entry(self.stream).or_insert_with(new);
@@ -348,7 +358,7 @@ impl Scheduled {
 
     fn charge(&self, bytes: u64) {
         let mut state = lock(&self.scheduler.state);
-        let State { listed, sequential, last_round, .. } = &mut *state;
+        let State { listed, sequential, last_round, share, .. } = &mut *state;
         let Some(Listed { priority, round, has_message, is_image, .. }) =
             listed.get_mut(&self.stream)
         else {
@@ -365,6 +375,7 @@ impl Scheduled {
             *last_round += 1;
             *round = Round { number: *last_round, ..Round::default() };
         }
+        share.charge(self.stream, bytes, listed);
         if state.first() != Some(self.stream) {
             self.scheduler.wake_first_of(state);
         }

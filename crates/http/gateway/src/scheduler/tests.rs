@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use super::*;
 
 #[derive(Default)]
@@ -71,6 +73,32 @@ fn update_changes_the_order_and_a_paused_response_holds_up_nobody() {
 #[test]
 fn download_does_not_starve_a_page() {
     assert_eq!(order(&["u=0, i", "u=5, i"], 100, |_| {}).find('1'), Some(33));
+}
+
+#[tokio::test(start_paused = true)]
+async fn less_urgent_responses_share_a_quarter_after_ten_seconds() {
+    for piece in [QUANTUM / 2, QUANTUM, 2 * QUANTUM] {
+        let scheduler = Arc::<Scheduler>::default();
+        let cx = Context::from_waker(Waker::noop());
+        let mut responses = [(0, "u=5, i"), (1, "u=1"), (2, "u=7")].map(|(stream, field)| {
+            let field = Some(HeaderValue::from_static(field));
+            let mut added = scheduler.add(stream, field, &HeaderMap::new());
+            assert!(added.poll_turn(50_000, false, &cx).is_pending());
+            added
+        });
+        for (seconds, expected) in [(0, [0, 12, 0]), (9, [0, 12, 0]), (1, [4, 24, 4])] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            let mut pieces = [0; 3];
+            for _ in 0..expected.iter().sum::<u32>() {
+                let has_turn = |it: &mut Scheduled| it.poll_turn(50_000, true, &cx).is_ready();
+                let at = responses.iter_mut().position(has_turn).unwrap();
+                assert!(responses[at].urgency() <= 1, "QUIC would hold these bytes back");
+                responses[at].note_sent(piece);
+                pieces[at] += 1;
+            }
+            assert_eq!(pieces, expected, "pieces of {piece} bytes, after {seconds} s more");
+        }
+    }
 }
 
 #[test]
