@@ -7,6 +7,7 @@ mod conformance;
 mod instructions;
 mod offload;
 mod reference;
+mod runner;
 mod scripted_origin;
 mod skip;
 mod tidy;

@@ -1,0 +1,49 @@
+"""Remembers which suites have passed on the present tree, so that `--all` can go on from there."""
+
+import json
+import os
+from pathlib import Path
+
+from . import git
+from .workspace import Workspace
+
+# With other values of these, a suite runs other checks.
+VARIABLES = ("CI", "CLOUDFRONT_CHECKS", "ROLLOUT_CHECKS", "TESTBED_BACKENDS", "TESTBED_CHAOS")
+
+
+class Passes:
+    """The record of one tree. Without git, it stays empty."""
+
+    def __init__(self, workspace: Workspace) -> None:
+        self.root = workspace.root
+        self.file = workspace.target_directory / "passed-suites.json"
+        self.tree = self.present_tree()
+
+    def suites(self) -> list[str]:
+        return read(self.file).get(self.tree, []) if self.tree else []
+
+    def set(self, suite: str, has_passed: bool) -> None:
+        """Does nothing if a file has changed meanwhile: the result may be that of either tree."""
+        if self.tree and self.tree == self.present_tree():
+            others = [it for it in self.suites() if it != suite]
+            self.write([*others, suite] if has_passed else others)
+
+    def write(self, suites: list[str]) -> None:
+        self.file.parent.mkdir(parents=True, exist_ok=True)
+        new = self.file.with_suffix(f".{os.getpid()}")
+        new.write_text(json.dumps({self.tree: suites}) + "\n")
+        new.replace(self.file)
+
+    def present_tree(self) -> str | None:
+        variables = [f"{name}={os.environ[name]}" for name in VARIABLES if name in os.environ]
+        try:
+            return " ".join([git.digest_of_tree(self.root), *variables])
+        except git.GitError:
+            return None
+
+
+def read(file: Path) -> dict[str, list[str]]:
+    try:
+        return dict(json.loads(file.read_text()))
+    except (OSError, TypeError, ValueError):
+        return {}
