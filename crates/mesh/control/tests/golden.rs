@@ -2,7 +2,7 @@
 //! read them, and write the same bytes as long as nothing new is used.
 //!
 //! The files in `golden` are never changed. A new format gets a new file: name it here, and run
-//! `UPDATE=1 cargo test -p control --test golden`, which writes the files that are missing.
+//! `UPDATE=1 tests/run -p control/golden`, which writes the files that are missing.
 
 #[path = "golden/bad_input.rs"]
 mod bad_input;
@@ -51,7 +51,7 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(file: &str, expect
 #[track_caller]
 fn read<T: DeserializeOwned>(file: &str) -> T {
     let golden = fs::read(path_of(file)).unwrap_or_default();
-    assert!(!golden.is_empty(), "no {file}: run UPDATE=1 cargo test -p control --test golden");
+    assert!(!golden.is_empty(), "no {file}: run UPDATE=1 tests/run -p control/golden");
     codec::decode(&golden, SNAPSHOT_BYTES_MAX).expect("what was written is read")
 }
 

@@ -1,6 +1,6 @@
 //! The OpenAPI document is the committed one, covers every route, and describes distributions.
 //!
-//! After an intended change, update it with `UPDATE=1 cargo test -p admin`.
+//! After an intended change, update it with `UPDATE=1 tests/run -p admin`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -26,7 +26,7 @@ fn the_document_is_the_one_that_was_committed() {
     let committed = fs::read_to_string(&file).unwrap_or_default();
     assert!(
         committed == generate(),
-        "the API is no longer what {} says. If that is meant, run: UPDATE=1 cargo test -p admin",
+        "the API is no longer what {} says. If that is meant, run: UPDATE=1 tests/run -p admin",
         file.display()
     );
 }
