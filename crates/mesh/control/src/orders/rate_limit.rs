@@ -86,7 +86,7 @@ impl RateLimit {
     /// The domain that `host` counts for: `example.co.uk` for `*.shop.example.co.uk`.
     pub fn domain_of(host: &Host) -> &str {
         let name = host.as_str().strip_prefix("*.").unwrap_or(host.as_str());
-        psl::domain_str(name).unwrap_or(name)
+        psl2::lookup(name).and_then(|found| found.registrable_domain()).unwrap_or(name)
     }
 }
 

@@ -116,6 +116,12 @@ fn the_registered_domain_follows_the_public_suffix_list() {
         ("*.shop.example.co.uk", "example.co.uk"),
         ("example.co.uk", "example.co.uk"),
         ("www.me.duckdns.org", "me.duckdns.org"),
+        ("www.example.xn--55qx5d.cn", "example.xn--55qx5d.cn"),
+        // The list has the wildcard `*.ck`, and the exception `!www.ck`.
+        ("a.example.co.ck", "example.co.ck"),
+        ("a.www.ck", "www.ck"),
+        ("a.example.unlisted", "example.unlisted"),
+        ("co.uk", "co.uk"),
     ] {
         assert_eq!(RateLimit::domain_of(&host(name)), domain);
     }
