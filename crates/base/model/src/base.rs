@@ -13,4 +13,5 @@ pub mod duration;
 pub mod size;
 pub mod listen;
 pub mod moment;
+pub mod sort;
 pub mod test_switches;

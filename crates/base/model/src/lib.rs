@@ -16,7 +16,7 @@ mod config;
 
 pub use base::{
     date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent, redact,
-    rollout_id, size, test_switches, wildcard,
+    rollout_id, size, sort, test_switches, wildcard,
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{

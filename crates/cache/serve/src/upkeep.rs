@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join3};
 use model::NodeName;
+use model::sort::CollectTree;
 use wire::transfer::{Cursor, HandOver, TRANSFERS_PROTOCOL};
 
 use crate::shields::Chosen;
@@ -93,7 +94,7 @@ fn shields(world: &World) -> BTreeMap<SearchKey, Chosen> {
     let state = world.ledger.state();
     let origins =
         state.distributions().flat_map(|site| site.origins.iter().map(|it| (&site.name, it)));
-    origins.map(|(site, it)| ((site.clone(), it.id.clone()), world.shields(it))).collect()
+    origins.map(|(site, it)| ((site.clone(), it.id.clone()), world.shields(it))).collect_tree()
 }
 
 async fn repair_when_due(world: &World) {
@@ -135,7 +136,7 @@ fn running_owners(world: &World) -> BTreeMap<NodeName, u64> {
     let state = world.ledger.state();
     let owners = mesh.view.members().iter().filter(|it| it.tiers.may_vote()).map(|it| &it.name);
     let running = owners.filter(|name| mesh.lives(name) && !mesh.view.is_drained(name));
-    running.filter_map(|name| Some((name.clone(), state.processes().of(name)?))).collect()
+    running.filter_map(|name| Some((name.clone(), state.processes().of(name)?))).collect_tree()
 }
 
 /// Offers versioned files to the nodes that should have them. Returns whether they do.

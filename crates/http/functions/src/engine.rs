@@ -14,6 +14,7 @@ use control::functions::Function;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::functions::{READY_MAX, THREADS_MAX, TIME_MAX, WAIT_MAX, WAITING_MAX};
+use model::sort::CollectTree;
 use model::{DefinitionName, LogPosition};
 use policy::function::Flaw;
 use ports::{FunctionCall, FunctionFault};
@@ -150,7 +151,7 @@ impl Engine {
     /// What became of the calls of each function.
     pub fn counts(&self) -> BTreeMap<DefinitionName, Counts> {
         let records = lock(&self.shared.records);
-        records.iter().map(|(name, record)| (name.clone(), record.counts)).collect()
+        records.iter().map(|(name, record)| (name.clone(), record.counts)).collect_tree()
     }
 }
 

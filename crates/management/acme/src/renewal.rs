@@ -1,7 +1,7 @@
 //! Asks the authority when certificates should be renewed (ARI, RFC 9773), and writes that into the
 //! log. One edge at a time does this for all of them. If two do, that does no harm.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use control::State;
 use control::acme::Change;
 use control::orders::next;
 use instant_acme::{CertificateIdentifier, Error, RenewalInfo};
-use model::{Certificate, Host, Tier};
+use model::{Certificate, Host, Tier, sort};
 use rustls::pki_types::CertificateDer;
 use tokio::time::sleep;
 
@@ -74,7 +74,7 @@ pub(crate) fn is_on_duty(client: &Client) -> bool {
     let peers = node.members.peers();
     let state = node.replica.state();
     let edges = peers.iter().filter(|peer| peer.alive && peer.tiers.contains(Tier::Edge));
-    let able = BTreeSet::from_iter(
+    let able = sort::distinct(
         edges.map(|peer| &peer.name).filter(|name| state.vault().key_for(name).is_some()),
     );
     let turn = (client.safe.date() / 3_600) as usize % able.len().max(1);

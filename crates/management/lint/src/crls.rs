@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use model::Distribution;
 use model::distribution::Misfit;
+use model::sort::{self, CollectTree};
 use x509_parser::parse_x509_crl;
 use x509_parser::pem::Pem;
 
@@ -42,9 +43,9 @@ pub fn issuer_of(der: &[u8]) -> Option<String> {
 }
 
 fn latest(mut all: Vec<(String, u64)>) -> BTreeMap<String, u64> {
-    all.sort_by(|one, other| other.cmp(one));
+    sort::by(&mut all, |one, other| other.cmp(one));
     all.dedup_by(|one, other| one.0 == other.0);
-    all.into_iter().collect()
+    all.into_iter().collect_tree()
 }
 
 /// Refuses a CRL that edges cannot read, since they would then refuse every certificate.

@@ -28,6 +28,7 @@ use std::fmt;
 use model::address_set::BLOCKED;
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
+use model::sort::CollectTree;
 use model::{CacheBehavior, Definitions, Distribution};
 
 pub use crls::{certificate_expiries, crl_expiries, expired_crls, issuer_of};
@@ -87,7 +88,7 @@ pub fn definitions(given: &Definitions) -> Vec<Warning> {
 /// A warning for each list in `definitions` that none of `sites` uses.
 pub fn unused_lists(definitions: &[Document], sites: &[Document]) -> Vec<String> {
     let used: BTreeSet<Key> =
-        sites.iter().flat_map(Document::references).map(|it| it.target).collect();
+        sites.iter().flat_map(Document::references).map(|it| it.target).collect_tree();
     let warning = |list: &Document| {
         let name = list.name();
         let rule = match list.kind() {

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use model::Region;
 use model::origin::ORIGIN_ID;
+use model::sort;
 use model::traffic::{Counts, Period, Refusals, Times};
 
 pub use refusals::Refused;
@@ -229,7 +230,7 @@ fn few(names: &[String]) -> String {
 /// The failing origins; each once, since the first node has seen it.
 fn outages(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
     let mut all: Vec<&Outage> = nodes.iter().flat_map(|node| node.outages).collect();
-    all.sort_by_key(|outage| (&outage.distribution, &outage.origin, outage.since));
+    sort::by_key(&mut all, |outage| (&outage.distribution, &outage.origin, outage.since));
     all.dedup_by_key(|outage| (&outage.distribution, &outage.origin));
     all.into_iter().map(|it| Trouble::Origin(it.clone(), setup.describe(it))).collect()
 }
@@ -237,7 +238,7 @@ fn outages(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
 /// The failing functions; each once, since the first node has seen it.
 fn functions(nodes: &[Figures<'_>]) -> Vec<Trouble> {
     let mut all: Vec<&(String, u64)> = nodes.iter().flat_map(|node| node.functions).collect();
-    all.sort_unstable();
+    sort::ascending(&mut all);
     all.dedup_by_key(|(name, _)| name.as_str());
     let trouble = |(name, since): &(String, u64)| {
         let (name, since) = (name.clone(), *since);
@@ -258,7 +259,7 @@ fn silent(nodes: &[Figures<'_>]) -> Vec<Trouble> {
         false => node.node.to_owned(),
     };
     let mut names: Vec<String> = nodes.iter().filter(is_silent).map(name).collect();
-    names.sort_unstable();
+    sort::ascending(&mut names);
     names.dedup();
     names.into_iter().map(Trouble::Silence).collect()
 }
@@ -266,7 +267,7 @@ fn silent(nodes: &[Figures<'_>]) -> Vec<Trouble> {
 /// The slow regions, or one trouble for all of them.
 fn slow(nodes: &[&Figures<'_>]) -> Vec<Trouble> {
     let mut regions: Vec<&Region> = nodes.iter().map(|node| node.region).collect();
-    regions.sort_unstable();
+    sort::ascending(&mut regions);
     regions.dedup();
     let find = |region: &&Region| {
         let there: Vec<_> = nodes.iter().copied().filter(|node| node.region == *region).collect();
@@ -311,7 +312,7 @@ pub(crate) fn is_many(some: u64, counts: &Counts) -> bool {
 fn since(nodes: &[&Figures<'_>], mut is_so: impl FnMut(&Period) -> bool) -> Option<u64> {
     let mut all: Vec<Period> =
         nodes.iter().filter_map(|node| node.periods).flatten().copied().collect();
-    all.sort_by_key(|period| period.began);
+    sort::by_key(&mut all, |period| period.began);
     let last = all.last()?.began;
     let mut since = None;
     for same in all.chunk_by(|one, other| one.began == other.began) {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use model::resource::{Document, Key, Kind};
+use model::sort::{self, CollectTree};
 use model::traffic::Rank;
 use model::{NodeName, Notification};
 use wire::incidents::{Deliver, DeliveryError, INCIDENTS_PROTOCOL, Message, SyncIncidents};
@@ -130,7 +131,7 @@ impl Session {
             .into_iter()
             .filter(|it| it.alive && it.protocol >= Some(INCIDENTS_PROTOCOL));
         let mut names = Vec::from_iter(able.map(|peer| peer.name));
-        names.sort();
+        sort::ascending(&mut names);
         names
     }
 
@@ -222,7 +223,7 @@ impl Sender {
                 format!("the {url} of the notification {name} fails: {}", it.cause),
             )
         };
-        failing.map(problem).collect()
+        failing.map(problem).collect_tree()
     }
 }
 

@@ -12,6 +12,7 @@ use follow::nodes::Responses;
 use follow::{Found, Progressed};
 use model::cloudfront::InvalidationBatch;
 use model::limits::{INVALIDATIONS_LISTED_MAX, PURGE_WAIT, SCOPES_MAX, SUBMIT};
+use model::sort::CollectTree;
 use model::{Distribution, Effect, Invalidation, Level, LogPosition, Scope, WhenFenced};
 use wire::caches::{CountPurge, PlanPurge};
 use wire::query::Query;
@@ -185,12 +186,12 @@ pub(crate) fn of_changes(
     let mut scopes = Vec::new();
     scopes::read_all("purge", paths, Scope::parse, &mut scopes)?;
     let deletions = changes.iter().filter(|change| change.document().is_none());
-    let deleted: BTreeSet<_> = deletions.map(Change::key).collect();
+    let deleted: BTreeSet<_> = deletions.map(Change::key).collect_tree();
     let changed = changes.iter().map(Change::key).collect();
     let sites = state.users_of(&changed).filter(|site| !deleted.contains(&site.key()));
     let purge = |site: &Distribution| {
         let implied = scopes.iter().flat_map(|it| policy::rules::purges::implied(Some(site), it));
-        let implied: BTreeSet<_> = implied.filter(|scope| !scopes.contains(scope)).collect();
+        let implied: BTreeSet<_> = implied.filter(|scope| !scopes.contains(scope)).collect_tree();
         let scopes = scopes.iter().cloned().chain(implied).collect();
         Invalidation { distribution: site.name.clone(), scopes, effect: Effect::Hard }
     };

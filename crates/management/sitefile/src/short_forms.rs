@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use model::behavior::PathPattern;
 use model::duration;
+use model::sort;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
@@ -78,7 +79,7 @@ fn cache(site: &mut DeTable<'_>) -> Result<(), Unusable> {
         DeValue::Table(table) => table.clone().into_iter().collect(),
         _ => vec![(key("*", &span), given)],
     };
-    entries.sort_by_key(|(pattern, _)| Reverse(pattern.get_ref().replace('*', "").len()));
+    sort::by_key(&mut entries, |(pattern, _)| Reverse(pattern.get_ref().replace('*', "").len()));
     let mut rules = DeArray::new();
     for (pattern, ttl) in entries {
         let refuse = |problem: &dyn Display| {

@@ -17,6 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::evidence::{self, Area, Counts, Evidence, KeyPart, Outcome, Room, Sample};
+use model::sort::CollectTree;
 use model::{CacheKey, Distribution, DistributionName, Moment, Path};
 use ports::Account;
 use ports::account::{Clue, Target};
@@ -308,7 +309,7 @@ impl Inside {
         if !is_same {
             let is_theirs = |area: &Area| area.distribution == distribution.name;
             let areas = self.areas.0.iter().filter(|(_, (area, ..))| is_theirs(area));
-            let areas: BTreeSet<u32> = areas.map(|(number, _)| *number).collect();
+            let areas: BTreeSet<u32> = areas.map(|(number, _)| *number).collect_tree();
             self.samples.retain(|sample| !areas.contains(&sample.area));
             self.latest.clear();
         }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
+use model::sort::{self, CollectTree};
 use model::{Level, LogPosition, Moment, NodeName};
 use wire::log::Progressed;
 
@@ -86,7 +87,7 @@ fn behind(node: &Follow, position: LogPosition) -> (Vec<NodeName>, Vec<NodeName>
     }
     let peers = node.members.peers();
     let alive: BTreeSet<&NodeName> =
-        peers.iter().filter(|peer| peer.alive).map(|peer| &peer.name).collect();
+        peers.iter().filter(|peer| peer.alive).map(|peer| &peer.name).collect_tree();
     behind.into_iter().partition(|name| alive.contains(name))
 }
 
@@ -95,7 +96,7 @@ fn write(node: &Follow, position: LogPosition, began: Began) -> Progressed {
     let holdouts = node.holdouts(position);
     let fenced = node.fence.fenced() >= position && holdouts.is_empty();
     silent.extend(holdouts.into_iter().filter(|name| !pending.contains(name)));
-    silent.sort();
+    sort::ascending(&mut silent);
     silent.dedup();
     let level = match (fenced, pending.is_empty()) {
         (true, _) => Level::Fenced,
@@ -106,7 +107,7 @@ fn write(node: &Follow, position: LogPosition, began: Began) -> Progressed {
     if fenced {
         expired.append(&mut pending);
         expired.append(&mut silent);
-        expired.sort();
+        sort::ascending(&mut expired);
     }
     let (_, fenced_at) = node.fence.times(position);
     let fenced_at = fenced_at.filter(|_| fenced && began.is_known);

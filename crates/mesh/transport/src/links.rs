@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::limits::{FAREWELL, GOSSIP_BYTES_MAX};
+use model::sort::CollectTree;
 use model::{Instance, NodeName};
 use quinn::{Endpoint, EndpointConfig};
 use tokio::sync::broadcast;
@@ -146,7 +147,9 @@ impl Links {
     /// The RTT to each peer that this node has connected to.
     pub fn rtts(&self) -> BTreeMap<NodeName, Duration> {
         let links = self.0.dialler.control_links().into_iter();
-        links.filter_map(|it| Some((it.peer.name.clone(), path_rtt(&it.connection)?))).collect()
+        links
+            .filter_map(|it| Some((it.peer.name.clone(), path_rtt(&it.connection)?)))
+            .collect_tree()
     }
 
     /// The identity of a peer, and the protocol version used with it.

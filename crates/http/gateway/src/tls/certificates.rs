@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use model::sort;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
@@ -19,7 +20,7 @@ impl Certificates {
     /// Replaces all certificates. Where several are for one name, each viewer gets the first one
     /// that it can verify, ECDSA before RSA.
     pub fn replace(&self, mut certificates: Vec<Certificate>) {
-        certificates.sort_by_key(Certificate::rank);
+        sort::by_key(&mut certificates, Certificate::rank);
         let mut by_name: HashMap<String, Vec<Arc<CertifiedKey>>> = HashMap::new();
         for certificate in &certificates {
             for name in certificate.names() {

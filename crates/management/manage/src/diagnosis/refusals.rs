@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use model::sort;
 use model::traffic::RefusalCause;
 
 use super::{Figures, ONE_IN, REQUESTS_MIN, Trouble};
@@ -50,7 +51,7 @@ pub(super) fn many(nodes: &[Figures<'_>], known: &[Trouble]) -> Vec<Refused> {
         })
         .filter(|one| !known.iter().any(|trouble| explains(trouble, &one.cause)))
         .collect();
-    many.sort_by_key(|one| Reverse(one.count));
+    sort::by_key(&mut many, |one| Reverse(one.count));
     many
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use model::sort::{self, CollectTree};
 use wire::incidents::{Incident, Message, Phase};
 
 use crate::report::problems::QUORUM;
@@ -58,7 +59,7 @@ impl Incidents {
         let mut by_end = Vec::from_iter(
             self.0.iter().map(|(key, it)| (it.ended.unwrap_or(u64::MAX), key.clone())),
         );
-        by_end.sort();
+        sort::ascending(&mut by_end);
         for (_, key) in &by_end[..by_end.len().saturating_sub(INCIDENTS_MAX)] {
             self.0.remove(key);
         }
@@ -176,7 +177,7 @@ impl Tracker {
             (seen.is_gone || !self.incidents.open().any(|it| it == id))
                 && now.abs_diff(seen.last) >= self.incidents.quiet_seconds(id, now)
         };
-        let over = BTreeMap::from_iter(self.sightings.extract_if(.., is_over));
+        let over: BTreeMap<_, _> = self.sightings.extract_if(.., is_over).collect_tree();
         for incident in self.incidents.0.values_mut() {
             incident.ended = incident.ended.or(over.get(&incident.id).map(|seen| seen.last));
         }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use model::limits::{COMMAND_BYTES_MAX, SCOPES_MAX};
+use model::sort::CollectTree;
 use model::{Distribution, Invalidation, Scope};
 
 /// The size up to which an entry is filled with implied scopes.
@@ -23,9 +24,10 @@ pub(crate) struct Expansion {
 impl Expansion {
     /// The same purge always gives the same entries, so that it can be retried with its key.
     pub(crate) fn of(purge: Invalidation, site: Option<&Distribution>) -> Expansion {
-        let given: BTreeSet<&Scope> = purge.scopes.iter().collect();
+        let given: BTreeSet<&Scope> = purge.scopes.iter().collect_tree();
         let implied = given.iter().flat_map(|scope| policy::rules::purges::implied(site, scope));
-        let implied: BTreeSet<Scope> = implied.filter(|scope| !given.contains(scope)).collect();
+        let implied: BTreeSet<Scope> =
+            implied.filter(|scope| !given.contains(scope)).collect_tree();
         let mut bytes: usize = purge.scopes.iter().map(size).sum();
         let mut expansion = Expansion { overflow: Vec::new(), main: purge };
         for scope in implied {

@@ -6,6 +6,7 @@ use advice::{Advice, Change, Gain, Purge, Repetition, Report};
 use control::State;
 use futures_util::future::join;
 use model::evidence::{Evidence, Room};
+use model::sort::CollectTree;
 use model::{NodeName, Scope, Tier, Tiers};
 use wire::caches::GetOccupancy;
 use wire::query::QueryError;
@@ -55,7 +56,7 @@ impl Session {
         let mut nodes: Vec<Evidence> = responses.into_values().flatten().collect();
         for node in nodes.iter_mut().filter(|_| self.is_scoped()) {
             node.areas.retain(|(_, area)| self.token.covers(area.distribution.as_str()));
-            let own: BTreeSet<u32> = node.areas.iter().map(|(number, _)| *number).collect();
+            let own: BTreeSet<u32> = node.areas.iter().map(|(number, _)| *number).collect_tree();
             node.samples.retain(|sample| own.contains(&sample.area));
         }
         let room = nodes

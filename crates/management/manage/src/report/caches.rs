@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use follow::nodes::Responses;
 use futures_util::future::{join, join3, join4, try_join_all};
+use model::sort::CollectTree;
 use model::{NodeName, Path, Scope, Url};
 use wire::caches::{
     DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits, GetOccupancy,
@@ -98,7 +99,8 @@ impl Session {
             Scope::Url { path, .. } => Some(self.process.stored_as(&authority.host, path)),
             _ => None,
         });
-        let queries: &BTreeMap<_, _> = &all.map(|urls| (urls.path.clone(), Erase(urls))).collect();
+        let queries: &BTreeMap<_, _> =
+            &all.map(|urls| (urls.path.clone(), Erase(urls))).collect_tree();
         let responses = self.nodes.for_each(|node| async move {
             try_join_all(queries.values().map(|query| self.nodes.ask(&node, query))).await
         });

@@ -1,9 +1,10 @@
 //! The state of all certificates that the mesh distributes, or still has to order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use control::orders::{FirstIssued, RateLimit, next};
 use control::{Held, State};
+use model::sort::{self, CollectTree};
 use model::{CertificateOrigin, DistributionName, Host, NodeName, SecretName};
 use wire::certificates::GetHttpsDomains;
 use wire::gossip::Delivery;
@@ -33,7 +34,7 @@ impl Session {
         let session = self.narrowed(Some(&site))?;
         let responses = session.nodes.ask_all(&GetHttpsDomains(site)).await;
         let all = responses.into_values().flatten().flatten().map(|host| host.to_string());
-        Ok(HttpsDomains { domains: BTreeSet::from_iter(all).into_iter().collect() })
+        Ok(HttpsDomains { domains: sort::distinct(all) })
     }
 }
 
@@ -49,7 +50,7 @@ fn statuses(
     let mut all: BTreeMap<String, CertificateStatus> = ordered
         .iter()
         .map(|host| (host.to_string(), outlook(state, host, &rate_limit, date)))
-        .collect();
+        .collect_tree();
     for (name, Held { since, certificate }) in state.certificates() {
         let lacking = delivered.iter().filter(|(_, said)| said.lacks(name, *since));
         let is_lost = state.vault().secret(&SecretName::of_certificate(name)).is_none();

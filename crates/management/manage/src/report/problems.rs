@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use control::State;
-use model::{Certificate, CertificateOrigin, Distribution, LogPosition, Right, Token};
+use model::sort::{self, CollectTree};
+use model::{Certificate, CertificateOrigin, Distribution, LogPosition, Right, Token, sort};
 use wire::history::DAY;
 use wire::incidents::{Expiry, ExpiryKind, GetNodeReport, NodeReport};
 
@@ -74,7 +75,7 @@ impl Session {
         }
         let now = self.process.date().as_secs();
         let expiries = self.expiries(&all.used_tokens).into_iter().chain(all.expiries);
-        let soon = BTreeSet::from_iter(expiries.filter(|it| it.at <= now + NOTICE_SECONDS));
+        let soon = sort::distinct(expiries.filter(|it| it.at <= now + NOTICE_SECONDS));
         let more = soon.len().saturating_sub(NAMED_MAX);
         let more = (more > 0).then(|| {
             Trouble::new("more/expiries".into(), format!("and {more} more expire within two weeks"))
@@ -98,9 +99,8 @@ impl Session {
             .audit(LogPosition::ZERO)
             .into_iter()
             .filter(|entry| entry.time + USE_SECONDS > now);
-        let actors = BTreeSet::from_iter(
-            recent.filter_map(|entry| Some(entry.actor.as_ref()?.name.as_str())),
-        );
+        let actors: BTreeSet<_> =
+            recent.filter_map(|entry| Some(entry.actor.as_ref()?.name.as_str())).collect_tree();
         for token in whole.tokens().filter(|token| self.may_know_of(token)) {
             let name = token.name.as_str();
             let is_used = token.is_tunnel() || actors.contains(name) || used_tokens.contains(name);
@@ -132,9 +132,8 @@ fn certificates(state: &State, now: u64) -> Vec<Expiry> {
             *expires = held.certificate.expires.max(*expires);
         }
     }
-    let ordered = BTreeSet::from_iter(
-        control::orders::next::ordered_hosts(state).iter().map(ToString::to_string),
-    );
+    let ordered: BTreeSet<_> =
+        control::orders::next::ordered_hosts(state).iter().map(ToString::to_string).collect_tree();
     let counts = |name: &str, it: &Certificate| {
         let is_overdue = it.expires.saturating_sub(now) < it.expires.saturating_sub(it.issued) / 6;
         let is_served = || it.hosts.iter().any(|host| state.distribution_for(host).is_some());

@@ -1,11 +1,12 @@
 //! The distances between regions and within them, from the RTTs that live nodes publish.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use control::State;
 use follow::Peer;
 use model::NodeName;
+use model::sort::{self, CollectTree};
 use placement::regions::{self, Distance, Outlier};
 use wire::gossip::Facts;
 use wire::regions::PeerRtt;
@@ -23,7 +24,8 @@ pub(super) fn distances<'a>(
     facts: &AllFacts,
 ) -> Vec<Distance<'a>> {
     let live = peers.iter().filter(|peer| peer.alive).filter_map(|peer| state.member(&peer.name));
-    let live: BTreeMap<_, _> = live.map(|member| (PeerRtt::hash(&member.name), member)).collect();
+    let live: BTreeMap<_, _> =
+        live.map(|member| (PeerRtt::hash(&member.name), member)).collect_tree();
     let mut distances = Vec::new();
     for &member in live.values() {
         let rtts = facts.get(&member.name).into_iter().flat_map(|(facts, _)| &facts.rtts);
@@ -40,7 +42,7 @@ pub(super) fn timing_warning(distances: &[Distance<'_>], facts: &AllFacts) -> Op
     let far = far.filter(|it| it.ends.iter().all(|end| end.tiers.may_vote()));
     let names = far.flat_map(|it| it.ends).map(|end| &end.name);
     let names = names.filter(|name| facts.get(*name).is_some_and(|(it, _)| it.has_lan_timings));
-    let names = Vec::from_iter(BTreeSet::from_iter(names.map(NodeName::as_str))).join(", ");
+    let names = sort::distinct(names.map(NodeName::as_str)).join(", ");
     (!names.is_empty()).then(|| {
         format!(
             "raft.distance = \"lan\" risks needless elections, since nodes are over {} ms apart. \

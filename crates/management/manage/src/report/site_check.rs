@@ -1,11 +1,10 @@
 //! What a site needs beside its own settings: ports and files of edges, a CA, the DNS, its origin.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use futures_util::future::{join, join_all};
 use model::resource::{Document, Key};
-use model::{Authority, Host, Origin, Tier};
+use model::{Authority, Host, Origin, Tier, sort};
 use wire::traffic::GetHealth;
 
 use crate::error::{Error, check_range};
@@ -34,7 +33,7 @@ impl Session {
             .into_iter()
             .flat_map(|it| [it.name.to_string(), it.region.to_string()]);
         Capabilities {
-            nodes_and_regions: BTreeSet::from_iter(names).into_iter().collect(),
+            nodes_and_regions: sort::distinct(names),
             has_certificate_authority: self.state().resource(&Key::acme()).is_some(),
             edges_without_https,
             edges_without_countries: health.keys().map(ToString::to_string).collect(),
@@ -83,9 +82,7 @@ impl Session {
         let found = self.process.look_up(host).await;
         let list =
             |all: &[IpAddr]| all.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
-        let public = Vec::from_iter(BTreeSet::from_iter(
-            edges.iter().copied().filter(|it| !it.is_loopback()),
-        ));
+        let public = sort::distinct(edges.iter().copied().filter(|it| !it.is_loopback()));
         let ours = if public.is_empty() { "this machine".to_owned() } else { list(&public) };
         let ok = !found.is_empty() && found.iter().all(|address| edges.contains(address));
         let message = match ok {

@@ -6,6 +6,7 @@ use control::audit::{Entry, Event};
 use model::LogPosition;
 use model::NodeName;
 use model::limits::management::HISTORY_DAYS;
+use model::sort;
 use wire::history::{BySource, DAY, GetSteps, Selection, Totals};
 use wire::query::QueryError;
 use wire::timeline::{GetLinks, GetTimeline, RESOLUTIONS};
@@ -145,7 +146,7 @@ impl Session {
             count,
         });
         let mut marks: Vec<_> = marks.collect();
-        marks.sort_by_key(|mark| mark.at);
+        sort::by_key(&mut marks, |mark| mark.at);
         marks
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::{join, join5};
+use model::sort::{self, CollectTree};
 use model::traffic::{Rank, RuleCounts};
 use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
@@ -138,7 +139,7 @@ impl Session {
         let mut peers = self.members.peers();
         peers.retain(|it| it.alive && it.tiers.contains(Tier::Edge) && it.name != self.me.name);
         let region = self.region();
-        peers.sort_by_key(|edge| edge.region != region);
+        sort::by_key(&mut peers, |edge| edge.region != region);
         let own = self.me.tiers.contains(Tier::Edge).then(|| self.me.name.clone());
         own.into_iter().chain(peers.into_iter().map(|edge| edge.name)).collect()
     }
@@ -188,7 +189,7 @@ impl Session {
             (sum.matches, sum.refusals) = (sum.matches + one.matches, sum.refusals + one.refusals);
         }
         let mut rules: Vec<_> = sums.into_values().collect();
-        rules.sort_by_key(|rule| Reverse(rule.matches));
+        sort::by_key(&mut rules, |rule| Reverse(rule.matches));
         rules
     }
 
@@ -201,7 +202,7 @@ impl Session {
         }
         let all = self.nodes.ask_all(&GetKeyErrors).await.into_values().flatten().flatten();
         let own = all.filter(|error| self.token.covers(&error.site));
-        let by_url: BTreeMap<_, _> = own.map(|it| ((it.site, it.url), it.cause)).collect();
+        let by_url: BTreeMap<_, _> = own.map(|it| ((it.site, it.url), it.cause)).collect_tree();
         let trouble = |((site, url), cause)| Trouble {
             id: format!("jwks/{site}/{url}"),
             what: format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}"),

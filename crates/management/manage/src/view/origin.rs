@@ -6,6 +6,7 @@ use std::time::Duration;
 use follow::nodes::Responses;
 use model::NodeName;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
+use model::sort;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::origins::Seen;
@@ -155,7 +156,7 @@ impl OriginStatus {
         let viewers = self.requests.viewers;
         let reached = sent.min(viewers) as f64 / viewers.max(1) as f64;
         self.requests.spared = (viewers > 0).then_some(1.0 - reached);
-        self.avoided_by.sort();
+        sort::ascending(&mut self.avoided_by);
     }
 }
 

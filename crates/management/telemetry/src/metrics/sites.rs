@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
+use model::sort;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
 use prometheus_client::metrics::MetricType::{Counter, Gauge, Histogram};
@@ -21,7 +22,7 @@ pub(super) struct Sites(Mutex<(BTreeMap<String, Totals>, Vec<Expiry>)>);
 
 impl Sites {
     pub(super) fn set(&self, totals: BTreeMap<String, Totals>, mut expiries: Vec<Expiry>) {
-        expiries.sort();
+        sort::ascending(&mut expiries);
         expiries.dedup();
         expiries.truncate(EXPIRIES_MAX);
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = (totals, expiries);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::resource::{Document, Key};
+use model::sort::CollectTree;
 use model::{Certificate, CertificateName, Distribution, NamedCertificate, Sealed};
 
 use super::{Change, Command, Condition, Site};
@@ -65,7 +66,7 @@ fn replacing(
     given: impl Iterator<Item = Document>,
     known: impl Iterator<Item = Document>,
 ) -> Vec<Change> {
-    let known: BTreeMap<Key, Document> = known.map(|one| (one.key(), one)).collect();
+    let known: BTreeMap<Key, Document> = known.map(|one| (one.key(), one)).collect_tree();
     let put = |document: Document| {
         let known = known.get(&document.key()).cloned();
         Change::put(document).only_if(known.map_or(Condition::Absent, Condition::Equals))

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use model::{CertificateAuthority, CertificateOrigin, Host};
+use model::{CertificateAuthority, CertificateOrigin, Host, sort};
 
 use crate::state::State;
 use crate::state::ordered_hosts::{certificate, is_cname_target};
@@ -63,7 +63,7 @@ impl RateLimit {
             .map(|(host, _)| (now, host))
             .filter(|(_, host)| is_in_progress(state, host) && !first.0.contains_key(*host));
         let mut taken: Vec<_> = issued.chain(pending).collect();
-        taken.sort_unstable_by_key(|(at, _)| *at);
+        sort::by_key(&mut taken, |(at, _)| *at);
         let mut full_at = BTreeMap::<String, u64>::new();
         for (at, host) in taken {
             let full_at = full_at.entry(RateLimit::domain_of(host).to_owned()).or_default();

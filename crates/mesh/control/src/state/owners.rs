@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use model::resource::{Document, Key, Kind};
 use model::rollout::RolloutId;
+use model::sort::CollectTree;
 use model::token::RESERVED_NAMES;
 use model::{DefinitionName, Token};
 
@@ -96,11 +97,11 @@ impl State {
             return Ok(());
         }
         let written: BTreeMap<Key, Option<&Document>> =
-            changes.iter().map(|change| (change.key(), change.document())).collect();
+            changes.iter().map(|change| (change.key(), change.document())).collect_tree();
         let lookup = |key: &Key| written.get(key).copied().unwrap_or_else(|| self.table.get(key));
         let (sites, others): (Vec<&Document>, Vec<_>) =
             written.values().flatten().partition(|it| it.kind() == Kind::Distribution);
-        let mut sites: BTreeSet<Key> = sites.into_iter().map(Document::key).collect();
+        let mut sites: BTreeSet<Key> = sites.into_iter().map(Document::key).collect_tree();
         if others.iter().any(|document| !document.references().is_empty()) {
             sites.extend(self.documents(Kind::Distribution).map(Document::key));
         }

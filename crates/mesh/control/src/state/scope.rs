@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use model::resource::{Document, Key, Kind};
+use model::sort::CollectTree;
 use model::{Certificate, DistributionName, Host, LogPosition, Token};
 
 use crate::audit::{Entry, Event};
@@ -85,7 +86,8 @@ impl State {
             let created = metadata.map(|metadata| metadata.created).unwrap_or_default();
             (key, created)
         };
-        let mut since: BTreeMap<_, _> = self.visible_to(token).into_iter().map(created).collect();
+        let mut since: BTreeMap<_, _> =
+            self.visible_to(token).into_iter().map(created).collect_tree();
         // A store or an address set that was created by filling it has no such position.
         for entry in self.audit(LogPosition::ZERO) {
             let next = LogPosition::new(entry.position.epoch(), entry.position.index() + 1);

@@ -11,7 +11,7 @@ use http::Method;
 use manage::view::{
     ByOwnership, Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
 };
-use model::{Url, duration, percent};
+use model::{Url, duration, percent, sort};
 use serde::Serialize;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Fit, Right, Table};
@@ -208,7 +208,7 @@ impl Display for Listed<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let whole = self.0.entries.iter().filter(|entry| entry.kind != "part");
         let mut urls: Vec<(&str, u64)> = whole.map(|one| (one.url.as_str(), one.bytes)).collect();
-        urls.sort_unstable();
+        sort::ascending(&mut urls);
         urls.dedup();
         let mut table = Table::without_headings([Right(10), Fit]);
         urls.iter().for_each(|&(url, bytes)| table.row([size(bytes), url.into()]));

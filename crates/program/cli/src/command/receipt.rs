@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use manage::view::{Plan, Receipt, Removed, Summary};
-use model::{Effect, Level};
+use model::{Effect, Level, sort};
 use terminal::units::{count, grouped, size};
 
 use crate::command::when;
@@ -104,7 +104,7 @@ fn nodes(receipt: &Receipt) -> String {
     let name = |node: &str, rest: &str| format!("{node} {rest}");
     let mut cells = Vec::new();
     let mut applied: Vec<_> = receipt.applied.iter().collect();
-    applied.sort_by(|one, other| one.node.cmp(&other.node));
+    sort::by(&mut applied, |one, other| one.node.cmp(&other.node));
     for node in applied {
         cells.push((name(&node.node, &format!("applied in {} ms", node.ms)), None));
     }

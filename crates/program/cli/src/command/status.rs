@@ -3,12 +3,12 @@
 mod origins;
 mod regions;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
 use manage::view::{Canary, NodeRole, NodeStatus, Origins, ServedByTier, Status, Traffic};
+use model::sort;
 
 use crate::client::Globals;
 use crate::command::{cache, top, when};
@@ -143,7 +143,7 @@ fn node_table(nodes: &[NodeStatus]) -> Table<8> {
         ("SHIELD", Right(6)),
         (if has_addresses { "VIEWERS" } else { "" }, Fit),
     ]);
-    for region in nodes.iter().map(|node| &node.region).collect::<BTreeSet<_>>() {
+    for region in sort::distinct(nodes.iter().map(|node| &node.region)) {
         table.line(paint(BOLD, region));
         for node in nodes.iter().filter(|node| node.region == *region) {
             table.row(row(node, has_addresses));

@@ -1,11 +1,10 @@
 //! The network side of checking a new site.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
 use http::{HeaderMap, Method};
-use model::{Authority, Host, Origin, Party};
+use model::{Authority, Host, Origin, Party, sort};
 use ports::{Body, OriginRequest, Origins};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
@@ -20,7 +19,7 @@ pub(super) async fn look_up(host: &Host) -> Vec<IpAddr> {
     }
     let found = timeout(TIMEOUT, lookup_host((host.as_str().replace('*', "www"), 0))).await;
     let addresses = found.into_iter().flatten().flatten().map(|address| address.ip());
-    addresses.collect::<BTreeSet<_>>().into_iter().collect()
+    sort::distinct(addresses)
 }
 
 /// Asks as a viewer's request would, so that `origins.public_only` holds.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use follow::{Follow, Members, Peer};
 use membership::Neighbours;
+use model::sort::CollectTree;
 use model::{Moment, NodeName};
 
 use crate::system::host::Machine;
@@ -67,7 +68,7 @@ pub(crate) async fn log_outliers(outliers: Arc<serve::Outliers>) {
     let mut logged = BTreeMap::new();
     loop {
         tokio::time::sleep(HOLDS).await;
-        let ejected = BTreeMap::from_iter(outliers.ejected());
+        let ejected: BTreeMap<_, _> = outliers.ejected().into_iter().collect_tree();
         for (name, reason) in ejected.iter().filter(|(name, _)| !logged.contains_key(*name)) {
             tracing::warn!("{name} is slow ({reason}): other nodes take its keys");
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use model::sort::CollectTree;
 use model::{NodeName, Prefix, Region, Tiers};
 use serde::Deserialize;
 use utoipa::openapi::{RefOr, Schema};
@@ -25,7 +26,7 @@ use crate::system::logging::{LogForm, LogLevel};
 pub fn schemas() -> BTreeMap<String, RefOr<Schema>> {
     let mut schemas = vec![(File::name().into_owned(), File::schema())];
     <File as ToSchema>::schemas(&mut schemas);
-    schemas.into_iter().collect()
+    schemas.into_iter().collect_tree()
 }
 
 /// The settings of a node.

@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::{Context, anyhow};
 use http::HeaderMap;
 use model::redact;
+use model::sort::CollectTree;
 use serde::Deserialize;
 use sitefile::{Schema, plain_words};
 use toml::de::DeTable;
@@ -50,7 +51,7 @@ impl Config {
         let flags = &self.source.flags;
         let name = (!now.contains_key("name")).then(|| self.name.clone());
         let no_flags = Flags { name, ..Flags::default() };
-        let paths: BTreeSet<Vec<&str>> = paths(now).chain(paths(before)).collect();
+        let paths: BTreeSet<Vec<&str>> = paths(now).chain(paths(before)).collect_tree();
         let changed =
             paths.into_iter().filter(|path| value_at(now, path) != value_at(before, path));
         let effects = changed.filter_map(|path| {

@@ -18,6 +18,7 @@ use follow::{Follow, Peer};
 use futures_util::future::BoxFuture;
 use model::TokenSecret;
 use model::purging::Digest;
+use model::sort::CollectTree;
 use model::token::SigningSecret;
 use tokio::task::spawn_blocking;
 
@@ -155,5 +156,5 @@ fn parse_line(line: &str) -> Option<SigningSecret> {
 
 fn digests(state: &State) -> BTreeSet<[u8; 32]> {
     let signing = state.tokens().filter(|token| token.access_key_id.is_some());
-    signing.filter_map(|token| Some(token.digest?.0)).collect()
+    signing.filter_map(|token| Some(token.digest?.0)).collect_tree()
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use follow::Follow;
 use gateway::{Certificates, Listener, SessionKeys};
+use model::sort::CollectTree;
 use model::{DistributionName, Host};
 use serve::World;
 use tokio::sync::Mutex;
@@ -124,5 +125,5 @@ fn uncovered(world: &World, certificates: &Certificates) -> BTreeSet<(Distributi
     let waits = |one: &&Arc<model::Distribution>| {
         one.orders_certificates() && state.acme().authority().is_some()
     };
-    state.distributions().filter(|one| !waits(one)).flat_map(of).collect()
+    state.distributions().filter(|one| !waits(one)).flat_map(of).collect_tree()
 }

@@ -18,6 +18,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
 use model::resource::{Document, Kind};
+use model::sort::{self, CollectTree};
 use model::{DefinitionName, DistributionName, Member, Moment, NodeName, Tier, TokenSecret};
 use serve::lock;
 use transport::pipe::Pipe;
@@ -117,7 +118,7 @@ impl Connectors {
         let near = self.rtt(tunnel).unwrap_or_default() * 2 + NOTICEABLE;
         let mut all = self.of(tunnel);
         // A connector that has dialled again closes its older connection once that is unused.
-        let latest: BTreeMap<_, _> = all.iter().map(|it| (it.id, it.clone())).collect();
+        let latest: BTreeMap<_, _> = all.iter().map(|it| (it.id, it.clone())).collect_tree();
         all.retain(|it| Arc::ptr_eq(it, &latest[&it.id]));
         all.sort_by_cached_key(|it| (it.state(), it.link.lowest_rtt() > near, it.connections()));
         all
@@ -202,7 +203,7 @@ impl Connectors {
         let counts = |it: &Announce| it.tunnel.as_str() == tunnel && it.node != self.me;
         let announced = lock(&self.announced);
         let recent = announced.iter().filter(|(it, until)| now < **until && counts(it));
-        recent.map(|(it, _)| it.node.clone()).collect()
+        recent.map(|(it, _)| it.node.clone()).collect_tree()
     }
 
     /// The marks of the tunnels, for gossip.
@@ -210,7 +211,7 @@ impl Connectors {
         let state = self.replica.state();
         let held = lock(&self.held);
         let marks = held.iter().map(|it| tunnel::mark(state.secret(), it.tunnel.as_str()));
-        marks.collect::<BTreeSet<_>>().into_iter().collect()
+        sort::distinct(marks)
     }
 
     pub(crate) fn describe(&self) -> Vec<Connected> {
@@ -246,7 +247,7 @@ impl Connectors {
             old.link.close(REPLACED);
         }
         let own = held.iter().filter(is_own).count();
-        let tunnels = held.iter().map(|it| &it.tunnel).collect::<BTreeSet<_>>().len();
+        let tunnels = sort::distinct(held.iter().map(|it| &it.tunnel)).len();
         if own >= CONNECTORS_MAX {
             new.link.close(&format!("the node has {CONNECTORS_MAX} connectors of this tunnel"));
         } else if own == 0 && tunnels >= TUNNELS_HELD_MAX && !self.make_room(&mut held, &new.tunnel)

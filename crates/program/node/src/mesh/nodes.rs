@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use membership::Neighbours;
 use model::NodeName;
+use model::sort::CollectTree;
 use model::test_switches::scaled;
 use tokio::time::timeout;
 use transport::{LinkError, Links, Target};
@@ -29,7 +30,7 @@ pub(crate) struct MeshNodes {
 impl Nodes for MeshNodes {
     fn members(&self) -> BTreeMap<NodeName, bool> {
         let peers = self.neighbours.peers().into_iter().map(|peer| (peer.name, peer.alive));
-        let mut members: BTreeMap<_, _> = peers.collect();
+        let mut members: BTreeMap<_, _> = peers.collect_tree();
         members.insert(self.me.clone(), true);
         members
     }

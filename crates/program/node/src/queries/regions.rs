@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use follow::nodes::Handlers;
+use model::sort::{self, CollectTree};
 use model::{Member, Moment, NodeName};
 use placement::regions;
 use wire::regions::{Locate, Location, RegionsDigest, Relocate};
@@ -33,7 +34,7 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         let mut founder = founder.lock().unwrap_or_else(PoisonError::into_inner);
         let state = follow.replica.state();
         let mut peers = follow.members.peers();
-        peers.sort_by_key(|peer| !peer.alive);
+        sort::by_key(&mut peers, |peer| !peer.alive);
         let roster: Vec<_> = peers.iter().filter_map(|peer| state.member(&peer.name)).collect();
         Ok(founder.locate(request, &roster, Machine.now()))
     });
@@ -47,7 +48,7 @@ impl Founder {
     fn locate(&mut self, request: Locate, roster: &[&Member], now: Moment) -> Location {
         let Locate { name, far_from } = request;
         let is_listed = |name: &NodeName| roster.iter().any(|member| member.name == *name);
-        let taken: BTreeSet<_> = roster.iter().map(|member| &member.region).collect();
+        let taken: BTreeSet<_> = roster.iter().map(|member| &member.region).collect_tree();
         let digest = RegionsDigest::of(taken.iter().copied());
         if far_from != Some(digest) {
             let nodes = regions::interleave(roster.iter().copied(), |&member| &member.region);

@@ -1,11 +1,11 @@
 //! What this node measures for those who route viewers: how far they are, and how busy it is.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use model::{Member, Network, NodeName, Tier};
+use model::{Member, Network, NodeName, Tier, sort};
 use netlink::{Connection, NetlinkError, connections};
 use placement::routing::{Busy, Paths, Recent, Samples};
 use tokio::sync::watch;
@@ -82,7 +82,7 @@ impl Measurements {
             let distance = inside.samples.told(network).unwrap_or_default();
             (network, distance.through(inside.paths.hops_to(network)))
         };
-        let networks = news.collect::<BTreeSet<_>>().into_iter().map(distance).collect();
+        let networks = sort::distinct(news).into_iter().map(distance).collect();
         let edges = inside.edges.iter().map(|(name, rtt)| (name.clone(), *rtt)).collect();
         Distances { round, networks, edges, has_paths: inside.has_paths }
     }

@@ -7,6 +7,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use ipnet::IpNet;
 use model::Prefix;
 use model::limits::rules::ADDRESS_ENTRIES_MAX;
+use model::sort;
 use serde_json::Value;
 
 /// A full set of IPv6 prefixes, with comments.
@@ -75,7 +76,7 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
             all.extend(row(line).with_context(|| format!("line {number}"))?);
         }
     }
-    all.sort_unstable();
+    sort::ascending(&mut all);
     all.dedup();
     // With --replace, a failed download would empty the set.
     ensure!(!all.is_empty(), "it has no address");

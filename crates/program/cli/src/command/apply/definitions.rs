@@ -8,6 +8,7 @@ use manage::view::{
     DistributionsRequest, ResourceChange, ResourceRequest, Resources, ResourcesRequest,
 };
 use model::resource::{Document, Key, Kind, Version};
+use model::sort::CollectTree;
 use model::{Definitions, Distribution};
 use serde_json::Value;
 use sitefile::Site;
@@ -32,10 +33,11 @@ impl Known {
         if !versions && site.definitions.iter().all(|one| Definitions::KINDS.contains(&one.kind()))
         {
             let all: Definitions = admin.get_documents("/v1/definitions", DEADLINE).await?;
-            let documents = all.documents().map(|one| (one.key(), one)).collect();
+            let documents = all.documents().map(|one| (one.key(), one)).collect_tree();
             return Ok(Known { documents, versions: None });
         }
-        let mut names = BTreeMap::from([(Kind::Distribution, site.distribution_names())]);
+        let mut names = BTreeMap::new();
+        names.insert(Kind::Distribution, site.distribution_names());
         site.definitions.iter().for_each(|it| names.entry(it.kind()).or_default().push(it.name()));
         let (mut documents, mut versions) = (BTreeMap::new(), BTreeMap::new());
         for (kind, names) in names {

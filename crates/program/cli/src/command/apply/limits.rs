@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use manage::view::Status;
 use model::origin::ShieldChoice;
+use model::sort::CollectTree;
 use model::{Distribution, Origin};
 
 use super::DEADLINE;
@@ -25,7 +26,7 @@ pub(super) async fn warnings(sites: &[Distribution], globals: &Globals) -> Vec<S
     };
     let shields = status.nodes.iter().filter(|node| node.tiers.iter().any(|it| it == "shield"));
     let regions = shields.map(|node| node.region.as_str()).collect();
-    let machines: BTreeSet<_> = status.nodes.iter().map(|node| node.address.ip()).collect();
+    let machines: BTreeSet<_> = status.nodes.iter().map(|node| node.address.ip()).collect_tree();
     let of_site = |site| {
         [
             loopback(site, machines.len()),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use manage::view::{DistributionNames, Distributions};
+use model::sort::CollectTree;
 use model::{Distribution, DistributionName};
 
 use super::DEADLINE;
@@ -49,7 +50,7 @@ impl Present {
 /// Asks the mesh about `sites`.
 pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::Result<Present> {
     let admin = &globals.admin;
-    let given: BTreeSet<&str> = sites.iter().map(|site| site.name.as_str()).collect();
+    let given: BTreeSet<&str> = sites.iter().map(|site| site.name.as_str()).collect_tree();
     let others_max = if globals.json { usize::MAX } else { OTHERS_SHOWN_MAX };
     let target = match globals.json {
         true => "/v1/distribution-names".to_owned(),

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use model::sort::CollectTree;
 use model::{Host, Path, Scope};
 
 /// The number of paths in one directory that are not folded.
@@ -54,7 +55,7 @@ fn crowded(scopes: &[Scope]) -> BTreeSet<Directory> {
         }
     }
     let crowded = paths.into_iter().filter(|((_, directory), _)| directory != "/");
-    crowded.filter(|(_, count)| *count > PATHS_MAX).map(|(directory, _)| directory).collect()
+    crowded.filter(|(_, count)| *count > PATHS_MAX).map(|(directory, _)| directory).collect_tree()
 }
 
 /// The outermost of these directories that holds the path.

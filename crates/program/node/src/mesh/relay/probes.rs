@@ -7,7 +7,7 @@ use control::shields::SHIELDS_PROTOCOL;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use model::{Member, NodeName, Origin, Tier};
+use model::{Member, NodeName, Origin, Tier, sort};
 use origins::Outbound;
 use ports::Members;
 use wire::origins::{Endpoint, ProbeOrigin, uses_tls_at};
@@ -91,7 +91,9 @@ impl Relay {
             .roster()
             .filter(|it| mesh.lives(&it.name) && relays(it) && may_connect(it, origin));
         let mut able: Vec<&Member> = able.collect();
-        able.sort_by_cached_key(|it| (!it.tiers.contains(Tier::Shield), rand::random::<u32>()));
+        sort::by_cached_key(&mut able, |it| {
+            (!it.tiers.contains(Tier::Shield), rand::random::<u32>())
+        });
         let region = self.member().region;
         let (near, mut far): (Vec<_>, Vec<_>) =
             able.into_iter().partition(|it| it.region == region);

@@ -15,6 +15,7 @@ use control::State;
 use flow::health::{Change, Health, REVIEW, Tally};
 use follow::Replica;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
+use model::sort::CollectTree;
 use model::{DistributionName, Moment, Tier};
 use ports::account::Target;
 use ports::{OriginError, OriginReport};
@@ -175,7 +176,7 @@ impl Origins {
                 let record = known.and_then(|known| known.get(id)).cloned();
                 (id.clone(), record.unwrap_or_default())
             };
-            let origins: BTreeMap<_, _> = ids.map(record).collect();
+            let origins: BTreeMap<_, _> = ids.map(record).collect_tree();
             room -= origins.len();
             listed.insert(distribution.name.clone(), origins);
         }

@@ -13,7 +13,7 @@ use flow::nearest::{Nearest, is_proxied};
 use follow::Follow;
 use futures_util::future::join_all;
 use model::limits::SUBMIT;
-use model::{DistributionName, Level, Member, NodeName, Origin, Region, Tier};
+use model::{DistributionName, Level, Member, NodeName, Origin, Region, Tier, sort};
 use ports::Members;
 use tokio::sync::Semaphore;
 use wire::origins::{Endpoint, GetOriginRtt, TimeOrigin};
@@ -170,7 +170,7 @@ impl Surveyor {
         }
         if let Some(tunnel) = origin.tunnel() {
             let holders = self.relay.holders(tunnel);
-            nodes.sort_by_key(|it| !holders.contains(it) && it.name != self.relay.me.name);
+            sort::by_key(&mut nodes, |it| !holders.contains(it) && it.name != self.relay.me.name);
         }
         let mut candidates = Candidates::new();
         for node in nodes {
