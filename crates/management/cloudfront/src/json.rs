@@ -16,7 +16,7 @@ use crate::error::Error;
 /// The shape in `value`, and the paths of the members that are set, but that it does not have.
 pub(crate) fn read<T: DeserializeOwned>(value: &Value) -> Result<(T, Vec<String>), Error> {
     let unknown = RefCell::default();
-    let reader = Reader { value, path: String::new(), unknown: &unknown };
+    let reader = Reader { value, path: String::new(), unknown: &unknown, is_record: false };
     let shape = T::deserialize(reader).map_err(|ReadError { error, path }| match path {
         Some(path) if !path.is_empty() => {
             let message = redact::parse_error(&path, &error.message);
@@ -25,6 +25,14 @@ pub(crate) fn read<T: DeserializeOwned>(value: &Value) -> Result<(T, Vec<String>
         _ => error,
     })?;
     Ok((shape, unknown.into_inner()))
+}
+
+/// The shape in the JSON of a record. It has the reader of requests, so that each shape is compiled
+/// for one deserializer only.
+pub(crate) fn read_record<T: DeserializeOwned>(json: &str) -> Option<T> {
+    let value = &serde_json::from_str(json).ok()?;
+    let unknown = &RefCell::default();
+    T::deserialize(Reader { value, path: String::new(), unknown, is_record: true }).ok()
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -44,12 +52,14 @@ struct Reader<'a> {
     value: &'a Value,
     path: String,
     unknown: &'a RefCell<Vec<String>>,
+    /// Whether Shoal has written the JSON. Then an empty text is a value.
+    is_record: bool,
 }
 
 impl<'a> Reader<'a> {
     fn child(&self, value: &'a Value, step: impl Display) -> Reader<'a> {
         let path = format!("{}{step}", self.path).trim_start_matches('.').to_owned();
-        Reader { value, path, unknown: self.unknown }
+        Reader { value, path, unknown: self.unknown, is_record: self.is_record }
     }
 
     /// Gives an error the path of the innermost value.
@@ -68,8 +78,8 @@ impl<'a> Reader<'a> {
             let error = Error::new("InconsistentQuantities", message);
             return Err(ReadError { error, path: None });
         }
-        let set =
-            members.iter().filter(|(key, it)| *key != "Quantity" && !it.is_null() && *it != "");
+        let has_value = |it: &Value| !it.is_null() && (self.is_record || it != "");
+        let set = members.iter().filter(|(key, it)| *key != "Quantity" && has_value(it));
         let set = set.map(|(key, value)| (key.as_str(), self.child(value, format_args!(".{key}"))));
         visitor.visit_map(MapDeserializer::new(set))
     }
@@ -87,6 +97,10 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     type Error = ReadError;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
+        // `Value`'s own deserializer would compile the readers of all nested shapes again.
+        let plain = |read: serde_json::Result<V::Value>| -> Result<V::Value, ReadError> {
+            read.map_err(serde::de::Error::custom)
+        };
         self.locate(match self.value {
             Value::Object(members) => self.members(members, visitor),
             Value::Array(items) => {
@@ -94,7 +108,10 @@ impl<'de> Deserializer<'de> for Reader<'_> {
                 let items = items.map(|(at, item)| self.child(item, format_args!("[{at}]")));
                 visitor.visit_seq(SeqDeserializer::new(items))
             }
-            plain => plain.clone().deserialize_any(visitor).map_err(serde::de::Error::custom),
+            Value::Null => plain(visitor.visit_unit()),
+            Value::Bool(flag) => plain(visitor.visit_bool(*flag)),
+            Value::Number(number) => plain(number.deserialize_any(visitor)),
+            Value::String(text) => plain(visitor.visit_str(text)),
         })
     }
 

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use crate::call::{Call, stale};
 use crate::error::{Error, Result};
-use crate::id;
 use crate::translate::{Context, Scope};
+use crate::{id, json};
 
 /// Characters of a name or a caller reference, and of a comment.
 pub(crate) const TEXT_CHARS_MAX: usize = 128;
@@ -297,7 +297,7 @@ pub(crate) fn dated(call: &Call<'_>, row: Resource) -> Resource {
 
 fn view<C: Config>(call: &Call<'_>, row: Resource) -> View<C> {
     let record = row.record.as_deref().filter(|record| record.shape == C::NAME);
-    let earlier = record.and_then(|record| serde_json::from_str::<C>(&record.config).ok());
+    let earlier = record.and_then(|record| json::read_record::<C>(&record.config));
     let mut config = match earlier {
         Some(current) if record.is_some_and(|record| !record.is_outdated) => current,
         earlier => {

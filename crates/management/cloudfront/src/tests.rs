@@ -11,7 +11,7 @@ use crate::shape::{
 };
 use crate::store::Config;
 use crate::translate::{Context, Scope};
-use crate::{call, id};
+use crate::{call, id, json};
 
 const OPTIMIZED: &str = "658327ea-f89d-4fab-a63d-7e88639e58f6";
 
@@ -36,7 +36,8 @@ fn legacy(headers: &[&str], cookies: &str, has_query: bool) -> Value {
     distribution(json!({ "ForwardedValues": values }))
 }
 
-/// Checks that `config` is derived from its document as one that gives the same document.
+/// Checks that `config` is derived from its document as one that gives the same document, and
+/// that both read back from a record.
 fn survives<C: Config>(mut config: C) -> Document {
     let (key, names) = (Key::new(C::KIND, "shop").unwrap(), BTreeMap::new());
     let mut cx = Context::new(&key, Scope::Import(&names));
@@ -44,6 +45,9 @@ fn survives<C: Config>(mut config: C) -> Document {
     let keys = config.translate(&mut cx).unwrap();
     let document = cx.document(keys).unwrap();
     let derived = C::derive(&document, C::default(), &mut cx);
+    for written in [json!(config), json!(derived), json!(C::default())] {
+        assert_eq!(json!(json::read_record::<C>(&written.to_string())), written);
+    }
     let keys = derived.translate(&mut cx).unwrap();
     assert_eq!(cx.document(keys).unwrap(), document);
     document

@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use super::tags;
 use crate::call::{Call, Response, no_content, ok, with_etag, with_header};
 use crate::error::{Error, Result};
-use crate::id;
 use crate::shape::{FunctionConfig, FunctionRequest, StoreAssociation, TestFunctionRequest, items};
 use crate::store::{self, Codes, check_text};
+use crate::{id, json};
 
 const CODES: Codes = Codes {
     missing: "NoSuchFunctionExists",
@@ -216,7 +216,7 @@ fn stage(given: Option<String>) -> Result<Stage> {
 }
 
 fn configs(row: &Resource) -> Configs {
-    row.record.as_ref().and_then(|it| serde_json::from_str(&it.config).ok()).unwrap_or_default()
+    row.record.as_ref().and_then(|it| json::read_record(&it.config)).unwrap_or_default()
 }
 
 fn revision(row: &Resource) -> u64 {
