@@ -14,7 +14,7 @@ use http::Method;
 use http_client::Answer;
 use manage::view::Receipt;
 use model::limits::{ADMIN_WAIT_MAX, IDEMPOTENCY_KEY_CHARS_MAX};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use terminal::{output, units};
 
@@ -107,7 +107,7 @@ pub(crate) struct Written {
 impl Written {
     /// The receipt in the answer.
     pub(crate) fn receipt(&self) -> serde_json::Result<Receipt> {
-        Receipt::deserialize(self.answer.get("receipt").unwrap_or(&self.answer))
+        serde_json::from_value(self.answer.get("receipt").unwrap_or(&self.answer).clone())
     }
 }
 

@@ -55,7 +55,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         retry.writer(&globals.admin).send(&change).await?.answer
     };
     // An earlier run has left only its receipt.
-    let result = ResourcesReceipt::deserialize(&answer).unwrap_or_default();
+    let result: ResourcesReceipt = serde_json::from_value(answer.clone()).unwrap_or_default();
     if !globals.json {
         warnings::print(&result.warnings);
     }

@@ -136,7 +136,11 @@ fn describe(content: &str, key: &str, error: &toml::de::Error) -> anyhow::Error 
 
 /// For comparing: the configuration as text, and the secrets that this hides. None if invalid.
 fn outcome(table: &Table, flags: &Flags) -> Option<(String, Option<HeaderMap>)> {
-    let config = Config::combine(table.clone().try_into().ok()?, flags.clone()).ok()?;
+    // Through text, to use the deserializer of `read`: another one would compile `File` again.
+    let content = table.to_string();
+    let root = DeTable::parse(&content).ok()?;
+    let file = serde_path_to_error::deserialize(toml::Deserializer::from(root)).ok()?;
+    let config = Config::combine(file, flags.clone()).ok()?;
     Some((format!("{config:?}"), config.tracing.map(|tracing| tracing.headers)))
 }
 
