@@ -4,8 +4,8 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use control::TokenError;
+use follow::join_all;
 use follow::nodes::Nodes;
-use futures_util::future::join_all;
 use model::NodeName;
 use model::sort;
 use model::token::SigningSecret;

@@ -9,8 +9,9 @@ pub(crate) mod incidents;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use follow::join_all;
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use model::resource::{Document, Key, Kind};
 use model::sort::{self, CollectTree};
 use model::traffic::Rank;

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use control::rollouts::{Rollout, Step, Target, Verdict, judge};
 use control::{Command, Refusal, State};
+use follow::join_all;
 use follow::nodes::Responses;
-use futures_util::future::join_all;
 use model::resource::Key;
 use model::rollout::{Comparison, HEADER, Plan, RolloutId, Stage};
 use model::{DistributionName, Right, Tier};

@@ -5,8 +5,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use follow::{Members, Peer};
-use futures_util::future::{Either, join_all, select};
+use follow::{Members, Peer, join_all};
+use futures_util::future::{Either, select};
 
 use crate::Node;
 use crate::secrets::VoterSecret;

@@ -6,8 +6,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use follow::{Members, Peer};
-use futures_util::future::{BoxFuture, join_all, select};
+use follow::{Members, Peer, join_all};
+use futures_util::future::{BoxFuture, select};
 
 use crate::Node;
 

@@ -15,6 +15,7 @@
 mod ports;
 pub mod encoding;
 mod signal;
+mod concurrent;
 mod queue;
 mod error;
 mod leader;
@@ -62,6 +63,7 @@ use model::{Instance, LogPosition, Moment, NodeName};
 use wire::log::News;
 
 pub use apply::{ApplyError, Barrier, Needs, Replica, Setting, read_outcome};
+pub use concurrent::join_all;
 pub use confirm::{Confirm, confirm};
 pub use denials::{Denials, Denied};
 pub use downgrade::OWNERS_PROTOCOL;

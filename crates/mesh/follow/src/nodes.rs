@@ -62,22 +62,29 @@ impl dyn Nodes + '_ {
     /// Runs `ask` for all live members, for results that take several queries.
     pub async fn for_each<T, F>(&self, ask: impl Fn(NodeName) -> F) -> Responses<T>
     where
-        F: Future<Output = Result<T, QueryError>>,
+        T: Send,
+        F: Future<Output = Result<T, QueryError>> + Send,
     {
-        let (mut responses, mut pending) = (Responses::new(), Vec::new());
-        for (node, is_alive) in self.members() {
-            if is_alive {
-                pending.push(ask(node.clone()).map(|response| (node, response)));
-            } else {
-                responses.insert(node, Err(QueryError::Down));
+        let members = self.members();
+        let mut responses = Responses::new();
+        for node in members.keys() {
+            responses.insert(node.clone(), Err(QueryError::Down));
+        }
+        let mut pending = Vec::new();
+        for (node, response) in &mut responses {
+            if members[node] {
+                let query = ask(node.clone());
+                pending.push(async move { *response = query.await }.boxed());
             }
         }
-        let mut pending = stream::iter(pending).buffer_unordered(CONCURRENCY);
-        while let Some((node, response)) = pending.next().await {
-            responses.insert(node, response);
-        }
+        run_all(pending).await;
         responses
     }
+}
+
+/// Runs `queries` concurrently. They are boxed so that this is compiled once for all types.
+fn run_all(queries: Vec<BoxFuture<'_, ()>>) -> BoxFuture<'_, ()> {
+    stream::iter(queries).buffer_unordered(CONCURRENCY).collect::<()>().boxed()
 }
 
 type Answer = BoxFuture<'static, Result<Bytes, QueryError>>;

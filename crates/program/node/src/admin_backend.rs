@@ -23,8 +23,8 @@ use model::{
     Certificate, CertificateOrigin, Host, Level, LogPosition, Member, NodeName, Origin, Path,
     Sealed, SecretName,
 };
+use offload::spawn_blocking;
 use tokio::sync::oneshot;
-use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
 use wire::gossip::{Canary, Facts};

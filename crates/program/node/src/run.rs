@@ -10,7 +10,8 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 use gateway::{CertificateFiles, Shutdown, WatchedCertificate};
 use model::Tier;
-use tokio::task::{JoinSet, spawn_blocking};
+use offload::spawn_blocking;
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_backend;
@@ -77,14 +78,15 @@ async fn start(
     let services =
         Services::begin(&config, &foundation, countries.clone(), admin, doors.https_port()).await?;
 
+    // All are boxed: tokio compiles its task again for each type of future.
     let mut tasks = JoinSet::new();
     stay_in_mesh(&mut tasks, &config, &foundation, entrance, &services.follow);
-    tasks.spawn(countries.clone().keep().map(Ok));
+    tasks.spawn(countries.clone().keep().map(Ok).boxed());
     background::start(&mut tasks, &config, &foundation, &services, [http, admin]);
     let certificates = serve_tls(&mut tasks, &doors, certificates, &foundation, &services).await?;
     if let Some(name_server) = name_server {
         let served = name_server.serve(&services);
-        tasks.spawn(served.map(Ok));
+        tasks.spawn(served.map(Ok).boxed());
     }
 
     let me = &foundation.me;
@@ -102,14 +104,15 @@ async fn start(
     let control = Control::new(reloader, sockets);
     let closing = CancellationToken::new();
     let connections = Shutdown::from(closing.clone());
-    tasks.spawn(leaving::keep(services.follow.clone(), connections.clone()).map(Ok));
+    tasks.spawn(leaving::keep(services.follow.clone(), connections.clone()).map(Ok).boxed());
     if let Some(path) = &config.admin.audit_file {
-        tasks.spawn(AuditFile::open(path, &config.data_dir)?.run(services.follow.clone()).map(Ok));
+        let file = AuditFile::open(path, &config.data_dir)?;
+        tasks.spawn(file.run(services.follow.clone()).map(Ok).boxed());
     }
     let services = Arc::new(services);
     let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
     services.manager.get_or_init(|| manager.clone());
-    tasks.spawn(offload::run(manager.notify()).map(Ok));
+    tasks.spawn(offload::run(manager.notify()).map(Ok).boxed());
     let protection = protection(&config, &foundation, &services)?;
     let operators =
         tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned().boxed()));
@@ -158,16 +161,15 @@ fn stay_in_mesh(
     follow: &Arc<follow::Follow>,
 ) {
     let (me, group) = (foundation.me.clone(), foundation.raft.group.clone());
-    tasks.spawn(entrance.seeds.clone().reconnect(follow.clone()).map(Ok));
-    tasks.spawn(join::enter(entrance, follow.clone()));
+    tasks.spawn(entrance.seeds.clone().reconnect(follow.clone()).map(Ok).boxed());
+    tasks.spawn(join::enter(entrance, follow.clone()).boxed());
     if let Some(advertise) = config.advertise.clone() {
-        tasks.spawn(advertise.watch(config.listen, me.address));
+        tasks.spawn(advertise.watch(config.listen, me.address).boxed());
     }
     let (data_dir, replica) = (config.data_dir.clone(), foundation.replica.clone());
-    tasks.spawn(member_file::keep(data_dir, me, group.clone(), replica).map(Ok));
-    tasks.spawn(
-        async move { group.lost().map(|()| Err(crate::system::exit::Restart.into())).await },
-    );
+    tasks.spawn(member_file::keep(data_dir, me, group.clone(), replica).map(Ok).boxed());
+    let lost = async move { group.lost().map(|()| Err(crate::system::exit::Restart.into())).await };
+    tasks.spawn(lost.boxed());
 }
 
 /// How operators' connections are protected.
@@ -200,7 +202,7 @@ async fn serve_tls(
         let links = foundation.links.clone();
         let name = foundation.me.name.clone();
         let keys = session_keys::keep(session_keys, links, services.neighbours.clone(), name);
-        tasks.spawn(keys.map(Ok));
+        tasks.spawn(keys.map(Ok).boxed());
     }
     let Some(certificates) = doors.certificates.clone() else { return Ok(None) };
     services.certificates.get_or_init(|| certificates.clone());
@@ -210,6 +212,6 @@ async fn serve_tls(
     // Thousands of keys take seconds.
     let open = move || Supply::open(sources, published, delivery);
     let supply = Arc::new(tokio::sync::Mutex::new(spawn_blocking(open).await?));
-    tasks.spawn(viewers::keep_certificates(supply.clone(), certificates, world, follow));
+    tasks.spawn(viewers::keep_certificates(supply.clone(), certificates, world, follow).boxed());
     Ok(Some(supply))
 }

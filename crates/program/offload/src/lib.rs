@@ -4,15 +4,18 @@
 //! of viewers, heartbeats and leases. `block_in_place` would move the worker to another thread each
 //! time, and with it every cache that is kept per thread.
 
+use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
 use tokio::sync::Notify;
-use tokio::task::spawn_blocking;
+use tokio::task::{JoinError, JoinHandle};
 
 /// A future that can be moved to another thread.
 pub type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+type Output = Box<dyn Any + Send>;
 
 struct Woken(Notify);
 
@@ -43,6 +46,19 @@ pub async fn run<T: Send + 'static>(mut task: Task<T>) -> T {
     }
 }
 
+/// Like [`tokio::task::spawn_blocking`], which compiles a task for each closure. All callers of this
+/// one share a single task type. `work` starts at once, and goes on if the result is dropped.
+pub fn spawn_blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> impl Future<Output = Result<T, JoinError>> + Send {
+    let task = spawn_boxed(Box::new(move || -> Output { Box::new(work()) }));
+    async move { Ok(*task.await?.downcast::<T>().expect("it is what `work` has returned")) }
+}
+
+fn spawn_boxed(work: Box<dyn FnOnce() -> Output + Send>) -> JoinHandle<Output> {
+    tokio::task::spawn_blocking(work)
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::mpsc;
@@ -63,5 +79,19 @@ mod tests {
             release.send(7).unwrap();
         };
         assert_eq!(tokio::join!(task, other).0, 7);
+    }
+
+    #[tokio::test]
+    async fn blocking_work_starts_before_it_is_awaited() {
+        let (start, started) = oneshot::channel();
+        let work = super::spawn_blocking(move || start.send(()).map(|()| 7));
+        started.await.unwrap();
+        assert_eq!(work.await.unwrap(), Ok(7));
+    }
+
+    #[tokio::test]
+    async fn a_panic_of_blocking_work_is_an_error() {
+        let work = super::spawn_blocking::<()>(|| panic!("expected"));
+        assert!(work.await.unwrap_err().is_panic());
     }
 }

@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-use futures_util::future::{join, join_all};
+use follow::join_all;
+use futures_util::future::join;
 use model::resource::{Document, Key};
 use model::{Authority, Host, Origin, Tier, sort};
 use wire::traffic::GetHealth;

@@ -4,12 +4,13 @@ use std::pin::pin;
 use std::time::Duration;
 
 use control::{Command, CommandId};
-use futures_util::future::{Either, join, join_all, select};
+use futures_util::future::{Either, join, select};
 use model::limits::{CHANGES_INTERVAL, CHANGES_WIDENED_INTERVAL_MAX, PURGE_WAIT};
 use model::{Level, LogPosition};
 
 use super::backlog::{Batch, Kind};
 use crate::Follow;
+use crate::concurrent::join_all;
 use crate::error::SubmitError;
 use crate::submit::submit;
 

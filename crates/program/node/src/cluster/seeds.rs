@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use follow::Follow;
-use futures_util::future::join_all;
+use follow::join_all;
 use transport::{LinkError, Links, PeerIdentity, Target};
 use wire::hello::Reason;
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use follow::join_all;
 use membership::Neighbours;
 use model::{Member, NodeName, Tier};
 use ports::{Members, Mesh};

@@ -20,7 +20,7 @@ use model::TokenSecret;
 use model::purging::Digest;
 use model::sort::CollectTree;
 use model::token::SigningSecret;
-use tokio::task::spawn_blocking;
+use offload::spawn_blocking;
 
 use crate::data::directory;
 

@@ -15,11 +15,12 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use membership::{Gossip, Neighbours};
 use model::{LogPosition, Tier};
+use offload::spawn_blocking;
 use ports::Members;
 use serve::World;
 use storage::Store;
 use tokio::sync::broadcast::error::RecvError;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::JoinSet;
 use transport::Links;
 use wire::gossip::Facts;
 use wire::regions::PeerRtt;
@@ -56,7 +57,7 @@ pub(crate) fn start(
     let Foundation { me, links, papers, replica, .. } = foundation;
     let Services { gossip, neighbours, follow, world, canary, certifier, .. } = services;
     let mut endless = |task: BoxFuture<'static, ()>| {
-        tasks.spawn(task.map(Ok));
+        tasks.spawn(task.map(Ok).boxed());
     };
     let rtts = Arc::new(ArcSwap::default());
     endless(rtts::collect(links.clone(), replica.clone(), me.name.clone(), rtts.clone()).boxed());

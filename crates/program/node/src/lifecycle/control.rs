@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use manage::NodeSetup;
 use manage::view::{Process, Reloaded};
+use offload::spawn_blocking;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use crate::lifecycle::reload::Reloader;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gateway::Shutdown;
-use tokio::task::{JoinHandle, JoinSet, spawn_blocking};
+use offload::spawn_blocking;
+use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 

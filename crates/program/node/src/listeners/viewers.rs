@@ -9,6 +9,7 @@ use follow::Follow;
 use gateway::{Certificates, Listener, SessionKeys};
 use model::sort::CollectTree;
 use model::{DistributionName, Host};
+use offload::spawn_blocking;
 use serve::World;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -110,7 +111,7 @@ pub(crate) async fn keep_certificates(
         }
         // Thousands of keys take seconds.
         let mut supply = supply.clone().lock_owned().await;
-        tokio::task::spawn_blocking(move || supply.look()).await?;
+        spawn_blocking(move || supply.look()).await?;
     }
 }
 

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
-use futures_util::future::join_all;
+use follow::join_all;
 use model::{NodeName, Region, Tiers};
 use rand::seq::SliceRandom;
 use transport::{

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
+use follow::join_all;
 use gateway::SessionKeys;
 use membership::Neighbours;
 use model::limits::TICKET_KEY_EVERY;

@@ -13,6 +13,7 @@ use control::{Command, Drawn, Duty, NewVault, State, Trust};
 use follow::{Follow, Members};
 use membership::Neighbours;
 use model::{Member, NodeName, Sealed, SecretName, SignedKey, Tier};
+use offload::spawn_blocking;
 use tokio::time::timeout;
 use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, seal};
 
@@ -267,7 +268,7 @@ async fn act(vault: &Arc<Vault>, state: Arc<State>, mine: SignedKey, duty: Duty)
     let draws = matches!(duty, Duty::Draw(_));
     let by = vault.clone();
     // Thousands of secrets take a second.
-    let command = tokio::task::spawn_blocking(move || by.command(&state, &mine, duty)).await;
+    let command = spawn_blocking(move || by.command(&state, &mine, duty)).await;
     let done = match command {
         Ok(Some(command)) => commit(&vault.follow, command).await,
         Ok(None) | Err(_) => Err(Refused("this edge cannot open the vault".into())),

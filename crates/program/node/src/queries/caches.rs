@@ -10,8 +10,8 @@ use follow::Purpose;
 use follow::nodes::Handlers;
 use manage::view::Verified;
 use model::Host;
+use offload::spawn_blocking;
 use storage::{Condition, DiskStatus, Store};
-use tokio::task::spawn_blocking;
 use wire::caches::{
     CountPurge, DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits,
     GetOccupancy, GetStat, GetUsage, Hits, IsCopyOnWrite, NAMES_BYTES_MAX, PlanPurge, SiteUsage,

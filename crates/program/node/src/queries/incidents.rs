@@ -5,7 +5,7 @@ use std::sync::Arc;
 use follow::nodes::Handlers;
 use manage::Manager;
 use model::resource::{Document, Kind};
-use tokio::task::spawn_blocking;
+use offload::spawn_blocking;
 use wire::incidents::{Deliver, GetNodeReport, NodeReport, SyncIncidents};
 use wire::query::QueryError;
 

@@ -10,7 +10,7 @@ use control::State;
 use control::acme::Account;
 use follow::nodes::Handlers;
 use model::SecretName;
-use tokio::task::spawn_blocking;
+use offload::spawn_blocking;
 use wire::backup::{ExportError, ExportKeys};
 use wire::query::QueryError;
 

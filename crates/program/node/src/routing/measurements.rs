@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use model::{Member, Network, NodeName, Tier, sort};
 use netlink::{Connection, NetlinkError, connections};
+use offload::spawn_blocking;
 use placement::routing::{Busy, Paths, Recent, Samples};
 use tokio::sync::watch;
-use tokio::task::spawn_blocking;
 use tokio::time::{MissedTickBehavior, interval};
 use wire::gossip::{Facts, Front, Strain};
 use wire::routing::Distances;

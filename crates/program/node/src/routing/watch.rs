@@ -7,8 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use edge::HEALTH_HOST;
+use follow::join_all;
 use futures_util::FutureExt;
-use futures_util::future::{join_all, select_ok};
+use futures_util::future::select_ok;
 use http::Method;
 use http_client::{Call, Error};
 use membership::{Gossip, Neighbours};

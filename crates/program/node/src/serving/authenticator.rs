@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use model::DistributionName;
 use model::limits::rules::PASSWORD_CHECKS_MAX;
 use model::rule::{JwtAlgorithm, PasswordHash};
+use offload::spawn_blocking;
 use policy::rules::jwt::Token;
 use ports::JwtKey;
 use tokio::sync::Semaphore;
@@ -51,7 +52,7 @@ impl ports::Authenticator for Authenticator {
             let permits = (queue?.acquire_owned().await.ok()?, threads.acquire_owned().await.ok()?);
             // The permits are held even if the viewer leaves.
             let check = move || (keys::password::matches(&hash, &password), permits).0;
-            tokio::task::spawn_blocking(check).await.ok()
+            spawn_blocking(check).await.ok()
         }
         .boxed()
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use control::CacheShares;
 use follow::Replica;
+use offload::spawn_blocking;
 use storage::Store;
-use tokio::task::spawn_blocking;
 
 /// The pause after a change. Each one goes through all of the memory, so those that come in a row
 /// are applied together.

@@ -18,10 +18,10 @@ use anyhow::Context;
 use arc_swap::ArcSwap;
 use model::Country;
 use model::limits::COUNTRIES_BYTES_MAX;
+use offload::spawn_blocking;
 use placement::routing::Place;
 use policy::CountryTable;
 use ports::Countries;
-use tokio::task::spawn_blocking;
 
 use database::Database;
 

@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
+use offload::spawn_blocking;
 use tikv_jemalloc_ctl::{Access, AsName, Error, arenas};
-use tokio::task::spawn_blocking;
 
 /// How often the node looks at its memory.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use std::future::ready;
 use std::time::Duration;
 
 use control::shields::SHIELDS_PROTOCOL;
-use futures_util::future::join_all;
+use follow::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::{Member, NodeName, Origin, Tier, sort};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use follow::{Found, Purpose};
 use model::Invalidation;
+use offload::spawn_blocking;
 use serve::Search;
-use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use wire::caches::COUNT_GRACE;
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::CacheBehavior;
+use offload::spawn_blocking;
 use ports::Entry;
-use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 
 use crate::queries::Sources;

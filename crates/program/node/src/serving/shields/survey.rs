@@ -11,7 +11,7 @@ use control::shields::{nearest_key, standby_key};
 use control::{Command, CommandId, State};
 use flow::nearest::{Nearest, is_proxied};
 use follow::Follow;
-use futures_util::future::join_all;
+use follow::join_all;
 use model::limits::SUBMIT;
 use model::{DistributionName, Level, Member, NodeName, Origin, Region, Tier, sort};
 use ports::Members;
