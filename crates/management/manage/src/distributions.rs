@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use control::{Change, Refusal, Site};
 use model::resource::{self, Document, Kind};
+use model::sort::CollectTree;
 use model::{Definition, Distribution, DistributionName, Level, Right};
 
 use crate::error::Error;
@@ -36,7 +37,7 @@ impl Session {
             let warnings = &state.record_of(&one.key())?.warnings;
             (!warnings.is_empty()).then(|| (one.name().to_owned(), warnings.clone()))
         });
-        Ok(Distributions { distributions, warnings: warnings.collect() })
+        Ok(Distributions { distributions, warnings: warnings.collect_tree() })
     }
 
     /// The first `limit` names.

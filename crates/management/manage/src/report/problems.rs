@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use control::State;
 use model::sort::{self, CollectTree};
-use model::{Certificate, CertificateOrigin, Distribution, LogPosition, Right, Token, sort};
+use model::{Certificate, CertificateOrigin, Distribution, LogPosition, Right, Token};
 use wire::history::DAY;
 use wire::incidents::{Expiry, ExpiryKind, GetNodeReport, NodeReport};
 

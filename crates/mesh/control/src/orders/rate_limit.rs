@@ -10,7 +10,8 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use model::{CertificateAuthority, CertificateOrigin, Host, sort};
+use model::sort::{self, CollectTree};
+use model::{CertificateAuthority, CertificateOrigin, Host};
 
 use crate::state::State;
 use crate::state::ordered_hosts::{certificate, is_cname_target};
@@ -37,7 +38,7 @@ impl FirstIssued {
         let first = |(host, issued): (&Host, u64)| {
             self.0.remove_entry(host).unwrap_or_else(|| (host.clone(), issued))
         };
-        self.0 = hosts.map(first).collect();
+        self.0 = hosts.map(first).collect_tree();
     }
 }
 

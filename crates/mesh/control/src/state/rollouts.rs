@@ -247,7 +247,11 @@ impl State {
             let live = self.function(&key.name().parse().ok()?)?.live.clone()?;
             Some((live.name.clone(), live))
         });
-        Some(Version { distribution, policies: policies.collect(), functions: functions.collect() })
+        Some(Version {
+            distribution,
+            policies: policies.collect(),
+            functions: functions.collect_tree(),
+        })
     }
 
     /// The state in which the candidates of `running` are the current versions.
