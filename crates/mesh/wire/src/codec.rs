@@ -46,8 +46,9 @@ pub fn encode<T: Serialize>(message: &T) -> Bytes {
 pub(crate) fn encode_within<T: Serialize>(bytes: usize, message: &T) -> Bytes {
     let mut out = Vec::with_capacity(bytes);
     out.push(VERSION);
-    options(usize::MAX)
-        .serialize_into(&mut out, message)
+    // `serialize_into` would first serialize the message once more, to check its size.
+    message
+        .serialize(&mut bincode::Serializer::new(&mut out, options(usize::MAX)))
         .expect("our messages hold no type that bincode refuses, and memory is not a file");
     out.into()
 }
