@@ -2,8 +2,10 @@
 
 import base64
 import hashlib
+import hmac
 import json
 import math
+import re
 import shutil
 import ssl
 import subprocess
@@ -13,10 +15,14 @@ import tomllib
 from email.utils import parsedate_to_datetime
 
 import cloudfront
+import history
 import interface
+import mixed
 import protocol_5
+import protocol_6
 from kit import ENVIRONMENT, HERE, Mesh, content, eventually, request
 from protocol_5 import FRESH_FILE, KEPT_FILE, STALE_FILE
+from protocol_6 import GALLERY, GALLERY_HOST, PURGED_IMAGE, RESIZED, observe_image, observe_shields
 from record import (
     KEPT,
     PASSWORD,
@@ -168,6 +174,8 @@ def restore_and_check_management(mesh, release):
     for resource in expected.values():
         for key in ("id", "version", "author", "time"):
             del resource[key]
+    # A reference to a secret is a digest with the mesh's key, which is a new one too.
+    expected = json.loads(re.sub(r"\(not shown: \w+\)", "(not shown)", json.dumps(expected)))
     # The backup has no private keys.
     del expected["certificate/films"]
     found = observe_resources(node)
@@ -229,6 +237,27 @@ def assert_tunnel_connects(node, place, token):
             eventually("it is connected", lambda: node.get("/page", host).status == 200)
         finally:
             connector.kill()
+
+
+def assert_protocol_6_works(node, place):
+    # The site's first rule would block everything, but is off.
+    host = f"status-{protocol_6.DOMAINS - 1}.{place}.example"
+    page = node.get("/maintenance", host)
+    assert (page.status, page.body.decode()) == (503, f"<h1>Down in {place}</h1>"), page
+    assert node.get("/api/a", host).status == 401
+
+    # The notification is written back with the reference to its secret, which then signs.
+    origin = node.mesh.origin
+    resource = f"/v1/resources/notification/ops-{place}"
+    document = node.api(resource)["document"]
+    document["url"] = f"http://127.0.0.1:{origin.server_port}/hook/{place}"
+    del document["heartbeat_url"]
+    node.api(resource, "PUT", {"document": document})
+    node.shoal("test", "notification", f"ops-{place}")
+    message = next(one for one in origin.requests if one.target == f"/hook/{place}")
+    signed = "{webhook-id}.{webhook-timestamp}.".format_map(message.headers).encode() + message.body
+    signature = hmac.digest(f"the webhook's secret of {place}".encode(), signed, "sha256")
+    assert message.headers["webhook-signature"] == f"v1,{base64.b64encode(signature).decode()}"
 
 
 def assert_mesh_continues(mesh, recorded):
@@ -358,9 +387,9 @@ def format_1_backup_is_restored(program):
         restore_and_check_management(mesh, "0.3")
 
 
-def protocol_5_node_keeps_state_and_cache(program):
+def protocol_5_node_keeps_state_and_cache(program, release="0.4"):
     with Mesh(program) as mesh:
-        node, recorded = open_and_check_management(mesh, "0.4")
+        node, recorded = open_and_check_management(mesh, release)
         for place in PLACES:
             tenant = f"tenant-{place}"
             client = recorded["clients"][tenant]
@@ -374,6 +403,8 @@ def protocol_5_node_keeps_state_and_cache(program):
                 "it is promoted",
                 lambda h=host: node.get("/version", h).headers["Location"] == "/version-2",
             )
+            if release != "0.4":
+                assert_protocol_6_works(node, place)
 
 
 def format_2_backup_is_restored(program):
@@ -383,9 +414,9 @@ def format_2_backup_is_restored(program):
             assert_protocol_5_works(node, place, recorded["clients"][f"tenant-{place}"])
 
 
-def protocol_5_voters_keep_only_committed_entries(program):
+def protocol_5_voters_keep_only_committed_entries(program, release="0.4"):
     with Mesh(program) as mesh:
-        recorded = unpack(mesh, "0.4")["voters"]
+        recorded = unpack(mesh, release)["voters"]
         declare_moved(mesh, "voter-1", "voter-2", "voter-3", "edge")
         [name] = {"voter-1", "voter-2", "voter-3"} - {recorded["leader"], recorded["deposed"]}
         follower = mesh.add(name)
@@ -414,6 +445,82 @@ def protocol_5_joint_membership_is_completed(program):
         for name in ("learner-1", "learner-2"):
             mesh.add(name, f"--seed={founder.peers}").start()
         assert_mesh_continues(mesh, recorded)
+
+
+def protocol_6_node_keeps_state_and_cache(program):
+    protocol_5_node_keeps_state_and_cache(program, "0.5")
+
+
+def protocol_6_backup_is_restored(program):
+    with Mesh(program) as mesh:
+        node, recorded = restore_and_check_management(mesh, "0.5")
+        for place in PLACES:
+            assert_protocol_5_works(node, place, recorded["clients"][f"tenant-{place}"])
+            assert_protocol_6_works(node, place)
+
+
+def protocol_6_voters_keep_only_committed_entries(program):
+    protocol_5_voters_keep_only_committed_entries(program, "0.5")
+
+
+def protocol_6_mesh_keeps_the_regions_of_shields(program):
+    with Mesh(program) as mesh:
+        recorded = unpack(mesh, "0.5")["shields"]
+        declare_moved(mesh, "shield-eu", "shield-us", "edge-eu")
+        first = mesh.add("shield-eu")
+        seed = f"--seed={first.peers}"
+        second = mesh.add("shield-us", seed, region="us")
+        edge = mesh.add("edge-eu", seed, tiers="edge").start()
+
+        # The edge has them in its journal, before a leader could place them again.
+        assert eventually("the edge answers", lambda: observe_shields(edge)) == recorded
+        for node in (first.start(), second.start()):
+            node.leased()
+            eventually("the regions are known", lambda n=node: observe_shields(n) == recorded)
+        assert "placing shields" not in first.log() + second.log()
+
+
+def derived_objects_are_served_from_the_disk_cache(program):
+    with Mesh(program) as mesh:
+        recorded = unpack(mesh, "0.5")["derived"]
+        node = mesh.add("lone", "--disk-gib=1").start().leased()
+        node.shoal("undrain", "lone")
+        move_origin(node, GALLERY)
+        script = GALLERY_HOST + mixed.OLD
+        eventually("the disk is loaded", lambda: "delta" in node.shoal("explain", script))
+
+        for target in RESIZED:
+            assert observe_image(node.leased(), target) == recorded["images"][target], target
+        # The dictionary is not requested first, so its hash comes from the disk too.
+        digest = hashlib.sha256(content(mixed.OLD, 1)).digest()
+        delta = eventually("it is a delta", lambda: mixed.request_delta(node, GALLERY_HOST, digest))
+        assert delta == bytes.fromhex(recorded["delta"]), delta
+        assert mesh.origin.requests == []
+        assert node.counter("shoal_images_computed_total") == mixed.computed(node) == 0
+
+        # One image was purged before the recording ended, and the other is now.
+        node.shoal("purge", "/images/kept.png", f"--site={GALLERY}")
+        for target in (PURGED_IMAGE, RESIZED[0]):
+            assert observe_image(node, target)["sha256"] != recorded["images"][target]["sha256"]
+        assert node.counter("shoal_images_computed_total") == 2
+
+
+def traffic_history_is_reported_as_recorded_and_continues(program):
+    with Mesh(program) as mesh:
+        recorded = unpack(mesh, "0.5")["history"]
+        node = mesh.add("lone", "--disk-gib=1")
+        shift_seconds = history.move_to_today(node, recorded["ended"])
+        assert_contains(history.observe(node.start().leased(), shift_seconds), recorded["reports"])
+
+        node.shoal("undrain", "lone")
+        before = history.count_requests(node, GALLERY)
+        refused = node.get("/admin", GALLERY_HOST).headers["Shoal-Request-Id"]
+        node.stop()
+        node.start().leased()
+        assert history.count_requests(node, GALLERY) == before + 1
+        logged = [one["id"] for one in recorded["reports"]["requests"]]
+        assert [one["id"] for one in history.failed_requests(node, GALLERY)] == [*logged, refused]
+        assert not list(node.data.glob("history/*.damaged"))
 
 
 if __name__ == "__main__":

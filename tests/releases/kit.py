@@ -6,9 +6,11 @@ import os
 import random
 import re
 import socket
+import struct
 import subprocess
 import tempfile
 import time
+import zlib
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
@@ -67,17 +69,33 @@ def version_of(path: str, version: int) -> int:
 def content(path: str, version: int) -> bytes:
     """What the origin sends: 9 MiB below /large, 3 MiB below /medium, and otherwise one line.
 
-    Below /scripts, that follows a text which all of them share.
+    Below /scripts, that follows a text which all of them share. Below /images, it is a PNG.
     """
     line = f"{path} version {version_of(path, version)}\n".encode()
+    if path.startswith("/images/"):
+        return png(random.Random(line).randbytes(3))
     if path.startswith("/scripts/"):
         return random.Random(0).randbytes(20_000).hex().encode() + line
     size = {"large": 9 * MIB, "medium": 3 * MIB}.get(path.split("/")[1], len(line))
     return (line * (size // len(line) + 1))[:size]
 
 
+def png(rgb: bytes) -> bytes:
+    """64 by 48 pixels of one color, not compressed."""
+
+    def chunk(kind: bytes, data: bytes) -> bytes:
+        return len(data).to_bytes(4) + kind + data + zlib.crc32(kind + data).to_bytes(4)
+
+    header = chunk(b"IHDR", struct.pack(">IIBBBBB", 64, 48, 8, 2, 0, 0, 0))
+    pixels = chunk(b"IDAT", zlib.compress((b"\0" + rgb * 64) * 48, level=0))
+    return b"\x89PNG\r\n\x1a\n" + header + pixels + chunk(b"IEND", b"")
+
+
 class Origin(ScriptedOrigin):
-    """Serves `content` with ranges. A response never expires, and its tag is its file name."""
+    """Serves `content` with ranges. A response never expires, and its tag is its file name.
+
+    Paths below /broken get 500.
+    """
 
     def __init__(self) -> None:
         super().__init__(self.reply)
@@ -98,10 +116,12 @@ cache_policy = {{ max_ttl_seconds = 2000000000 }}
 """
 
     def reply(self, request: Request) -> Reply:
-        if request.method == "DELETE":
+        if request.method in ("DELETE", "POST"):
             return Reply(204)
         if request.target in self.missing:
             return Reply(404)
+        if request.target.startswith("/broken/"):
+            return Reply(500)
         version = version_of(request.target, self.version)
         body = content(request.target, version)
         etag = f'"{version}"'
@@ -111,6 +131,8 @@ cache_policy = {{ max_ttl_seconds = 2000000000 }}
             "Accept-Ranges": "bytes",
             "Cache-Tag": request.target.rsplit("/", 1)[1],
         }
+        if request.target.startswith("/images/"):
+            headers["Content-Type"] = "image/png"
         wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", request.headers.get("Range", ""))
         known = request.headers.get("If-None-Match")
         if known == etag:
@@ -164,9 +186,11 @@ class Mesh(ExitStack):
             raise RuntimeError(f"shoal {' '.join(arguments)}: {ended.stdout}{ended.stderr}")
         return ended.stdout
 
-    def add(self, name: str, *flags: str, tiers: str = "edge,regional,shield") -> "Node":
+    def add(
+        self, name: str, *flags: str, tiers: str = "edge,regional,shield", region: str = "eu"
+    ) -> "Node":
         """A node with a certificate, not started yet."""
-        self.shoal("ca", "issue", name, "--region=eu", f"--tiers={tiers}", "--dir=tls")
+        self.shoal("ca", "issue", name, f"--region={region}", f"--tiers={tiers}", "--dir=tls")
         self.nodes.append(Node(self, name, list(flags)))
         return self.nodes[-1]
 
@@ -233,6 +257,11 @@ class Node:
     def term(self) -> int:
         page = request(self.admin, "/metrics").body.decode()
         return int(re.findall(r"^shoal_raft_term (\d+)", page, re.MULTILINE)[0])
+
+    def counter(self, name: str) -> int:
+        """The sum of a metric over its labels."""
+        page = request(self.admin, "/metrics").body.decode()
+        return sum(map(int, re.findall(rf"^{name}(?:{{.*}})? (\d+)", page, re.MULTILINE)))
 
     def stop(self) -> None:
         """Sends SIGTERM, and expects exit code 0."""

@@ -1,23 +1,24 @@
-"""Slices and deltas between an edge and its shields.
+"""Slices, deltas, images and purges between an edge and its shields.
 
-mixed.py OLD_PROGRAM NEW_PROGRAM runs both directions. mixed.py PROGRAM TEST runs one test.
+mixed.py PROGRAM TEST [OLD_PROGRAM] runs one test.
 """
 
 import base64
 import hashlib
-import re
 import sys
 from pathlib import Path
 
-from kit import HOST, MIB, Mesh, Node, content, eventually, request
+from kit import HOST, MIB, Mesh, Node, content, eventually
 
 OLD = "/scripts/app.0a1b2c3d.js"
 NEW = "/scripts/app.4e5f6a7b.js"
 VIDEO = "/large/video.mp4"
+IMAGE = "/images/photo.png?w=32"
 
 
 def versioned_site(mesh: Mesh) -> str:
-    return mesh.origin.distribution().replace("origins =", "versioned_files = true\norigins =")
+    keys = "versioned_files = true\nimages = { sizes = [32] }\n"
+    return mesh.origin.distribution().replace("origins =", keys + "origins =")
 
 
 def start(mesh: Mesh, edge_program: str, shield_programs: list[str]) -> Node:
@@ -28,27 +29,28 @@ def start(mesh: Mesh, edge_program: str, shield_programs: list[str]) -> Node:
         shield.start(program).leased()
     edge = mesh.add("edge", f"--seed={mesh.nodes[0].peers}", tiers="edge")
     edge.start(edge_program).leased()
+    eventually("all protocols are known", lambda: mesh.nodes[0].api("/v1/status")["protocol"])
     mesh.nodes[0].apply(versioned_site(mesh))
     eventually("the edge has the site", lambda: edge.get("/").status == 200)
     return edge
 
 
-def delta(edge: Node) -> bytes:
-    digest = hashlib.sha256(edge.get(OLD, **{"Accept-Encoding": "dcz"}).body).digest()
-    dictionary = f":{base64.b64encode(digest).decode()}:"
-
-    def ask() -> bytes | None:
-        response = edge.get(NEW, **{"Accept-Encoding": "dcz", "Available-Dictionary": dictionary})
-        return response.body if response.headers["Content-Encoding"] == "dcz" else None
-
-    body = eventually("the edge sends a delta", ask)
+def delta(edge: Node, host: str = HOST) -> bytes:
+    digest = hashlib.sha256(edge.get(OLD, host, **{"Accept-Encoding": "dcz"}).body).digest()
+    body = eventually("the edge sends a delta", lambda: request_delta(edge, host, digest))
     assert body[8:40] == digest and len(body) < 200, body
     return body
 
 
+def request_delta(edge: Node, host: str, digest: bytes) -> bytes | None:
+    """Requests the new script as a browser that has the file with this digest."""
+    dictionary = f":{base64.b64encode(digest).decode()}:"
+    response = edge.get(NEW, host, **{"Accept-Encoding": "dcz", "Available-Dictionary": dictionary})
+    return response.body if response.headers["Content-Encoding"] == "dcz" else None
+
+
 def computed(node: Node) -> int:
-    page = request(node.admin, "/metrics").body.decode()
-    return sum(map(int, re.findall(r"^shoal_deltas_computed_total\S* (\d+)", page, re.MULTILINE)))
+    return node.counter("shoal_deltas_computed_total")
 
 
 def is_on_disk(node: Node, wanted: bytes) -> bool:
@@ -79,27 +81,62 @@ def delta_survives_a_restart_and_is_erased_with_its_dictionary(program: str) -> 
         assert "delta" not in node.shoal("explain", HOST + OLD)
 
 
-def in_both_directions(old: str, new: str) -> None:
+def old_edge_works_with_new_shields(new: str, old: str) -> None:
+    assert_tiers_work_together(old, [new, new])
+
+
+def new_edge_works_with_old_shields(new: str, old: str) -> None:
+    assert_tiers_work_together(new, [old, old])
+
+
+def new_edge_works_with_an_old_and_a_new_shield(new: str, old: str) -> None:
+    assert_tiers_work_together(new, [old, new])
+
+
+def both_builds_compute_the_same_delta(new: str, old: str) -> None:
     deltas = set()
-    for edge_program, shields in [(old, [new, new]), (new, [old, old]), (new, [old, new])]:
-        with Mesh(shields[0]) as mesh:
-            edge = start(mesh, edge_program, shields)
-            whole = content(VIDEO, 1)
-            for first in [0, 7 * MIB + 5, 3 * MIB]:
-                response = edge.get(VIDEO, Range=f"bytes={first}-{first + MIB}")
-                assert response.body == whole[first : first + MIB + 1], response.status
-            assert edge.get(VIDEO).body == whole
-            response = edge.get("/large/download")
-            assert response.body == content("/large/download", 1)
-            assert "shield-" in response.headers["Cache-Status"], response.headers
-            deltas.add(delta(edge))
-            assert sorted(map(computed, mesh.nodes[:2])) == [0, 1]
-            print(f"passed: an edge of {edge_program}, and shields of {' and '.join(shields)}")
+    for program in (old, new):
+        with Mesh(program) as mesh:
+            node = mesh.add("node", "--bootstrap").start().leased()
+            node.apply(versioned_site(mesh))
+            deltas.add(delta(node))
     assert len(deltas) == 1, deltas
 
 
+def assert_tiers_work_together(edge_program: str, shield_programs: list[str]) -> None:
+    with Mesh(shield_programs[0]) as mesh:
+        edge = start(mesh, edge_program, shield_programs)
+        shields = mesh.nodes[:-1]
+        whole = content(VIDEO, 1)
+        for first in [0, 7 * MIB + 5, 3 * MIB]:
+            response = edge.get(VIDEO, Range=f"bytes={first}-{first + MIB}")
+            assert response.body == whole[first : first + MIB + 1], response.status
+        assert edge.get(VIDEO).body == whole
+        response = edge.get("/large/download")
+        assert response.body == content("/large/download", 1)
+        assert "shield-" in response.headers["Cache-Status"], response.headers
+        delta(edge)
+        assert sorted(map(computed, shields)) == [0, 1]
+
+        image = resized(edge)
+        assert sorted(one.counter("shoal_images_computed_total") for one in shields) == [0, 1]
+        for through in mesh.nodes:
+            assert edge.get("/page").body == content("/page", mesh.origin.version)
+            mesh.origin.version += 1
+            tags = ["--tag=page", "--tag=photo.png"]
+            through.shoal("purge", *tags, "--distribution=demo", "--wait=fenced")
+            assert edge.get("/page").body == content("/page", mesh.origin.version), through.name
+            purged, image = image, resized(edge)
+            assert image != purged, through.name
+
+
+def resized(edge: Node) -> bytes:
+    response = edge.get(IMAGE)
+    # A PNG has its width at this offset.
+    assert int.from_bytes(response.body[16:20]) == 32, response.headers
+    return response.body
+
+
 if __name__ == "__main__":
-    if test := globals().get(sys.argv[2]):
-        test(sys.argv[1])
-    else:
-        in_both_directions(*(str(Path(program).resolve()) for program in sys.argv[1:]))
+    program, test, *old = sys.argv[1:]
+    globals()[test](*(str(Path(one).resolve()) for one in [program, *old]))

@@ -10,8 +10,10 @@ from pathlib import Path
 from typing import Any
 
 import cloudfront
+import history
 import interface
 import protocol_5
+import protocol_6
 from kit import HERE, HOST, Mesh, Node, eventually, request
 
 # What is cached and then purged, by the arguments that purge it.
@@ -159,8 +161,12 @@ def record_format_2(mesh: Mesh) -> dict[str, Any]:
 
 
 def record_management(mesh: Mesh, release: str) -> dict[str, Any]:
-    """The same, and what protocols 4 and 5 add: in the snapshot, in later entries and a backup."""
-    lone = start_with_definitions(mesh, CONFIG.replace("100", "150"))
+    """The same, and what protocols 4 to 6 add: in the snapshot, in later entries and a backup."""
+    has_protocol_6 = release not in ("0.3", "0.4")
+    config = CONFIG.replace("100", "200" if has_protocol_6 else "150")
+    lone = start_with_definitions(mesh, config + (history.config(mesh) if has_protocol_6 else ""))
+    if has_protocol_6:
+        history.store_retired_edge(lone, join(mesh, "retired", lone, "edge"))
     digest = base64.b64encode(hashlib.sha1(PASSWORD.encode()).digest()).decode()
     (mesh.directory / "staff.htpasswd").write_text(f"alice:{{SHA}}{digest}\n")
     (mesh.directory / "moved.csv").write_text("/old.html,/new/\n/item?id=7,/lamp,302\n")
@@ -180,6 +186,7 @@ def record_management(mesh: Mesh, release: str) -> dict[str, Any]:
     backup = HERE.resolve() / release / "backup.age"
     backup.unlink(missing_ok=True)
     run_with_passphrase(lone, "backup", str(backup), "--without-keys")
+    derived = protocol_6.store_derived_objects(lone) if has_protocol_6 else None
     store_late_purges_and_drain(lone)
     eventually(
         "both have expired",
@@ -187,6 +194,8 @@ def record_management(mesh: Mesh, release: str) -> dict[str, Any]:
     )
     management = observe_management(lone, clients)
     seen = {"lone": observe(lone, release), "clients": clients, "management": management}
+    if has_protocol_6:
+        seen |= {"derived": derived, "history": history.store(lone)}
     stop_and_shrink(lone)
     assert snapshot.read_bytes() == first_snapshot, "a second snapshot has the later entries"
     return seen
@@ -197,6 +206,13 @@ def record_protocol_5(mesh: Mesh) -> dict[str, Any]:
     seen = record_management(mesh, "0.4")
     (mesh.directory / "node.toml").write_text(CONFIG)
     return seen | {"voters": record_voters(mesh), "joint": record_joint_membership(mesh)}
+
+
+def record_protocol_6(mesh: Mesh) -> dict[str, Any]:
+    """A lone node, a mesh of three voters, and one of two regions."""
+    seen = record_management(mesh, "0.5")
+    (mesh.directory / "node.toml").write_text(CONFIG)
+    return seen | {"voters": record_voters(mesh), "shields": protocol_6.record_regions(mesh)}
 
 
 def record_voters(mesh: Mesh) -> dict[str, Any]:
@@ -323,6 +339,8 @@ def store_clients(node: Node, place: str, release: str) -> dict[str, Any]:
     clients = {place: store_management(node, place)}
     if release != "0.3":
         clients[f"tenant-{place}"] = protocol_5.store(node, place)
+    if release not in ("0.3", "0.4"):
+        protocol_6.store(node, place)
     return clients
 
 
@@ -390,11 +408,13 @@ def main(release: str, program: str) -> None:
         "0.2": record_format_2,
         "0.3": lambda mesh: record_management(mesh, "0.3"),
         "0.4": record_protocol_5,
+        "0.5": record_protocol_6,
     }[release]
     with Mesh(program) as mesh:
         (mesh.directory / "node.toml").write_text(CONFIG)
         seen = record(mesh)
-        names = [node.name for node in mesh.nodes if node.name not in ("left", "revoked")]
+        removed = ("left", "retired", "revoked")
+        names = [node.name for node in mesh.nodes if node.name not in removed]
         subprocess.run(
             [
                 "tar",
