@@ -20,6 +20,9 @@ macro_rules! checks {
     };
 }
 
+// It uses the macro, and so has to follow it.
+mod upgrade;
+
 checks! {
     "check.py":
     nothing_has_disappeared,
@@ -33,6 +36,12 @@ checks! {
     format_2_backup_is_restored,
     protocol_5_voters_keep_only_committed_entries,
     protocol_5_joint_membership_is_completed,
+    protocol_6_node_keeps_state_and_cache,
+    protocol_6_backup_is_restored,
+    protocol_6_voters_keep_only_committed_entries,
+    protocol_6_mesh_keeps_the_regions_of_shields,
+    derived_objects_are_served_from_the_disk_cache,
+    traffic_history_is_reported_as_recorded_and_continues,
 }
 
 checks! {
@@ -48,17 +57,33 @@ checks! {
     chart_and_changelog_have_the_version,
 }
 
+checks! {
+    "building.py":
+    last_release_is_built_once_with_the_libraries_of_the_checkout,
+    missing_source_of_the_last_release_names_the_next_step,
+    last_release_is_the_last_that_is_listed_and_recorded,
+}
+
 async fn check(script: &str, name: &str) -> Result<()> {
-    if script == "version.py" && Command::new("git").arg("--version").output().await.is_err() {
+    let needs_git = matches!(script, "version.py" | "building.py");
+    if needs_git && Command::new("git").arg("--version").output().await.is_err() {
         crate::skip::missing("git");
         return Ok(());
     }
     // The recorded lease of two seconds cannot be changed, and without it copies are revalidated.
     let _turn = if name.ends_with("_cache") { turn_alone().await? } else { turn().await? };
+    run(python(script).args([env!("CARGO_BIN_EXE_shoal"), name]).envs([LONG_TIMEOUTS])).await
+}
+
+/// The command that runs a script in `tests/releases`.
+fn python(script: &str) -> Command {
     let script = format!("{}/../../tests/releases/{script}", env!("CARGO_MANIFEST_DIR"));
     let mut python = Command::new("python3");
-    python.args(["-B", "-E", script.as_str(), env!("CARGO_BIN_EXE_shoal"), name]);
-    python.envs([LONG_TIMEOUTS]).stdin(Stdio::null());
+    python.args(["-B", "-E", script.as_str()]).stdin(Stdio::null());
+    python
+}
+
+async fn run(python: &mut Command) -> Result<()> {
     let ended = python.output().await.context("python3")?;
     let [logs, failure] = [&ended.stdout, &ended.stderr].map(|text| String::from_utf8_lossy(text));
     ensure!(ended.status.success(), "{logs}{failure}");

@@ -1,27 +1,40 @@
-"""Upgrades a mesh of three nodes under load, node by node: rolling.py OLD_PROGRAM NEW_PROGRAM.
+"""Upgrades three nodes under load, and downgrades them: rolling.py PROGRAM TEST OLD_PROGRAM.
 
 Viewers use the nodes whose /readyz answers 200, as behind a load balancer in which a node is
 disabled before it is stopped. They check every byte, and that nothing is older than the last fenced
-purge. No request is retried, and the exit code is 1 if one failed.
+purge. No request is retried, and none may fail.
 """
 
 import http.client
 import itertools
+import json
 import random
 import sys
 import threading
 import time
 from collections import Counter
+from contextlib import closing, suppress
 from pathlib import Path
 
+import history
 from kit import MIB, Mesh, Node, content, eventually
 
 VIEWERS = 6
 PROBE_SECONDS = 0.1
 # Until the last new connection has reached a disabled node. Its downloads may take longer.
 DISABLE_SECONDS = 0.5
-# Between two steps of the upgrade.
-REQUESTS = 400
+# Between two steps of the upgrade: two rounds of `choose`.
+REQUESTS = 80
+# A site that the viewers do not use.
+QUIET_HOST = "quiet.example"
+DEMO_SETTINGS = """
+# By default, a purge breaks off the downloads that it covers.
+[distribution.purging]
+stop_in_flight = false
+# The downloads must not evict the quiet site's objects.
+[distribution.cache_share]
+disk_max_percent = 50
+"""
 
 
 class Load:
@@ -78,10 +91,17 @@ class Load:
         enough = len(self.seconds) + REQUESTS
         eventually("viewers are answered", lambda: len(self.seconds) >= enough)
 
-    def end(self) -> None:
+    def close(self) -> None:
         self.ending = True
         for thread in self.threads:
             thread.join()
+
+    def report(self) -> None:
+        for what, count in sorted(self.counts.items()):
+            print(f"{count:7} {what}")
+        seconds = sorted(self.seconds)
+        p50, p99 = (seconds[len(seconds) * percent // 100] for percent in (50, 99))
+        print(f"p50 {p50:.3f} s, p99 {p99:.3f} s, slowest {seconds[-1]:.3f} s")
 
 
 def choose(number: int) -> tuple[str, str, slice]:
@@ -99,58 +119,134 @@ def choose(number: int) -> tuple[str, str, slice]:
     return "popular small objects", f"/popular/{random.randrange(20)}", slice(None)
 
 
-def command(load: Load, node: Node) -> None:
-    """A fenced purge and an apply through `node`, which every node must obey."""
-    origin = load.mesh.origin
-    origin.version += 1
-    node.shoal("purge", "/*", "--distribution=demo", "--wait=fenced")
-    load.fenced_version = origin.version
-    name = f"site-{origin.version}"
-    node.apply(origin.distribution(name, f"{name}.example"))
-    for other in load.mesh.nodes:
-        eventually(name, lambda other=other: other.get("/a", f"{name}.example").status == 200)
-    load.count("fenced purges and applies, each")
+class Writer:
+    """Changes the mesh through its nodes, and checks that all of it lasts."""
+
+    def __init__(self, load: Load) -> None:
+        self.load = load
+        self.mesh = load.mesh
+        self.sites: list[str] = []
+        self.purges: list[str] = []
+        self.failed_requests: list[str] = []
+        # What the caches must still have of the quiet site, by path.
+        self.cached: dict[str, bytes] = {}
+        self.purged: list[str] = []
+
+    def write_through(self, node: Node) -> None:
+        """A fenced purge and an apply, which every node must obey, and a failed request."""
+        origin = self.mesh.origin
+        origin.version += 1
+        receipt = node.shoal("purge", "/*", "--distribution=demo", "--wait=fenced", "--json")
+        self.load.fenced_version = origin.version
+        self.purges.append(json.loads(receipt)["id"])
+        for other in self.mesh.nodes:
+            body = other.get("/popular/0").body
+            self.load.count("popular small objects")
+            assert body == content("/popular/0", origin.version), f"{other.name} sends {body!r}"
+
+        name = f"site-{origin.version}"
+        node.apply(origin.distribution(name, f"{name}.example"))
+        self.sites.append(name)
+        for other in self.mesh.nodes:
+            eventually(name, lambda other=other: other.get("/a", f"{name}.example").status == 200)
+
+        response = node.get(f"/broken/{origin.version}", QUIET_HOST)
+        assert response.status == 500, response
+        self.failed_requests.append(response.headers["Shoal-Request-Id"])
+
+    def fill_caches(self, build: str) -> None:
+        """Caches objects and purges one. None is requested again until all nodes have restarted."""
+        self.cached = {}
+        for path in (f"/{build}/kept", f"/medium/{build}", f"/{build}/purged"):
+            self.cached[path] = content(path, self.mesh.origin.version)
+            for node in self.mesh.nodes:
+                assert node.get(path, QUIET_HOST).body == self.cached[path], path
+        self.purged = [self.cached.popitem()[0]]
+        self.mesh.nodes[0].shoal("purge", *self.purged, "--distribution=quiet", "--wait=fenced")
+
+    def assert_caches_last(self) -> None:
+        for path in [*self.cached, *self.purged]:
+            bodies = {node.leased().get(path, QUIET_HOST).body for node in self.mesh.nodes}
+            # A node that avoids a slow owner may fetch anew, but the owner itself has its copy.
+            current = content(path, self.mesh.origin.version)
+            if path in self.cached:
+                assert bodies - {current} == {self.cached[path]}, f"no node has kept {path}"
+            else:
+                assert bodies == {current}, f"{path} was purged: {bodies}"
+
+    def assert_state_lasts(self) -> None:
+        """Every node has the sites, the purges, the audit trail and the failed requests."""
+        trails = []
+        for node in self.mesh.nodes:
+            sites = {one["name"] for one in node.api("/v1/distributions")["distributions"]}
+            assert sites == {"demo", "quiet", *self.sites}, f"{node.name}: {sites}"
+            purges = node.api("/v1/invalidations?limit=1000")["invalidations"]
+            listed = [one["id"] for one in reversed(purges) if one["distribution"] == "demo"]
+            assert listed == self.purges, f"{node.name}: {listed}"
+            histories = [node.api(f"/v1/resources/distribution/{it}/history") for it in self.sites]
+            assert all(len(one["versions"]) == 1 for one in histories), histories
+            trails.append((node.api("/v1/audit")["events"], histories))
+            eventually(
+                f"{node.name} finds the failed requests",
+                lambda node=node: (
+                    [one["id"] for one in history.failed_requests(node, "quiet")]
+                    == self.failed_requests
+                ),
+            )
+        assert all(trail == trails[0] for trail in trails), trails
 
 
-def main(old: str, new: str) -> int:
+def upgrade_and_downgrade_under_load_lose_nothing(new: str, old: str) -> None:
     with Mesh(old) as mesh:
         first = mesh.add("node-1", "--bootstrap", "--disk-gib=1").start().leased()
         for name in ("node-2", "node-3"):
             mesh.add(name, f"--seed={first.peers}", "--disk-gib=1").start().leased()
         eventually("all vote", lambda: first.voters() == 3)
-        # By default, a purge breaks off the downloads that it covers.
-        first.apply(mesh.origin.distribution() + "[distribution.purging]\nstop_in_flight = false\n")
-        leader, load = first.api("/v1/status")["leader"], Load(mesh)
-        for node in sorted(mesh.nodes, key=lambda node: node.name == leader):
-            load.wait()
-            load.phase, load.disabled = f"{node.name} stops", node
-            time.sleep(DISABLE_SECONDS)
-            node.stop()
-            load.phase = f"{node.name} is down"
-            load.wait()
-            load.disabled = None
-            node.start(str(Path(new).resolve())).ready()
-            load.phase = f"{node.name} is the last upgraded node"
-            for through in mesh.nodes:
-                load.wait()
-                command(load, through)
-            protocols = [one["protocol"] for one in node.api("/v1/status")["nodes"]]
-            print(f"{node.name} is upgraded: protocols {protocols}, {len(load.failures)} failed")
-        load.wait()
-        load.end()
-        for what, count in sorted(load.counts.items()):
-            print(f"{count:7} {what}")
-        seconds = sorted(load.seconds)
-        p50, p99 = (seconds[len(seconds) * percent // 100] for percent in (50, 99))
-        print(
-            f"{len(seconds)} requests, {len(load.failures)} failed;",
-            f"p50 {p50:.3f} s, p99 {p99:.3f} s, slowest {seconds[-1]:.3f} s",
-        )
-        print(*load.failures[:20], sep="\n")
+        first.apply(mesh.origin.distribution() + DEMO_SETTINGS)
+        first.apply(mesh.origin.distribution("quiet", QUIET_HOST))
+        with closing(Load(mesh)) as load:
+            writer = Writer(load)
+            for build, program in (("new", new), ("old", old)):
+                writer.fill_caches(f"before-{build}")
+                replace_nodes(writer, build, program)
+                writer.assert_caches_last()
+        load.report()
+        assert not load.failures, "\n".join(load.failures[:20])
+        assert_history_is_exact(mesh, load.counts.total())
         for node in mesh.nodes:
-            print(*(line for line in node.log().splitlines() if "ERROR" in line), sep="\n", end="")
-    return 1 if load.failures else 0
+            assert not (node.data / "lost").exists(), f"{node.name} has discarded its log"
+
+
+def replace_nodes(writer: Writer, build: str, program: str) -> None:
+    """Restarts one node after another with `program`, the leader last."""
+    load, nodes = writer.load, writer.mesh.nodes
+    leader = nodes[0].api("/v1/status")["leader"]
+    for node in sorted(nodes, key=lambda node: node.name == leader):
+        load.wait()
+        load.phase, load.disabled = f"{node.name} stops for the {build} build", node
+        time.sleep(DISABLE_SECONDS)
+        node.stop()
+        load.phase = f"{node.name} is down for the {build} build"
+        load.wait()
+        load.disabled = None
+        node.start(program).ready()
+        load.phase = f"{node.name} is the last node that got the {build} build"
+        for through in nodes:
+            load.wait()
+            writer.write_through(through)
+        writer.assert_state_lasts()
+        assert not load.failures, "\n".join(load.failures[:20])
+        print(f"{node.name} runs the {build} build", flush=True)
+
+
+def assert_history_is_exact(mesh: Mesh, requests: int) -> None:
+    for node in mesh.nodes:
+        with suppress(TimeoutError):
+            eventually("all count", lambda n=node: history.count_requests(n, "demo") >= requests)
+        counted = history.count_requests(node, "demo")
+        assert counted == requests, f"{node.name} reports {counted} of {requests} requests"
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    program, test, old = sys.argv[1:]
+    globals()[test](str(Path(program).resolve()), str(Path(old).resolve()))

@@ -1,0 +1,47 @@
+//! The slow suite `upgrade`: a build of the last release runs beside this one, in one mesh.
+//!
+//! Each test is the function of its name in a script in `tests/releases`. The first one to run has
+//! `last_release.py` build the release, which takes some minutes; later runs reuse that program.
+
+use std::process::Stdio;
+
+use anyhow::{Context, Result, ensure};
+
+use super::{python, run};
+use crate::cluster::stage::turn_alone;
+
+/// The exit code of `last_release.py` in a shallow clone or a source tarball.
+const NO_SOURCE_EXIT_CODE: i32 = 3;
+
+checks! {
+    "mixed.py":
+    old_edge_works_with_new_shields,
+    new_edge_works_with_old_shields,
+    new_edge_works_with_an_old_and_a_new_shield,
+    both_builds_compute_the_same_delta,
+}
+
+checks! {
+    "rolling.py":
+    upgrade_and_downgrade_under_load_lose_nothing,
+}
+
+async fn check(script: &str, name: &str) -> Result<()> {
+    // The nodes have the product's timeouts, and the build and the load take all CPUs.
+    let _turn = turn_alone().await?;
+    let Some(old) = last_release().await? else { return Ok(()) };
+    run(python(script).args([env!("CARGO_BIN_EXE_shoal"), name, old.as_str()])).await
+}
+
+/// The path of its program, or `None` if the test is skipped.
+async fn last_release() -> Result<Option<String>> {
+    // Not `output`, which would capture the build's progress on standard error.
+    let build = python("last_release.py").stdout(Stdio::piped()).spawn().context("python3")?;
+    let ended = build.wait_with_output().await?;
+    if ended.status.code() == Some(NO_SOURCE_EXIT_CODE) {
+        crate::skip::missing("a git clone with the last release's commit");
+        return Ok(None);
+    }
+    ensure!(ended.status.success(), "last_release.py has failed: its error is on standard error");
+    Ok(Some(String::from_utf8(ended.stdout)?.trim_end().to_owned()))
+}
