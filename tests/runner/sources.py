@@ -13,12 +13,14 @@ ITEM = re.compile(
         \#\[(?P<test>(?:\w+::)?test\b)
       | \#\[path[ ]=[ ]"(?P<path>[^"]+)"
       | (?:pub\S*[ ])?mod[ ](?P<module>\w+)(?P<body>;|[ ]\{$)
-      | (?:pub\S*[ ])?(?:async[ ])?fn[ ](?P<function>\$?\w+)
+      | (?:pub\S*[ ])?(?:async[ ])?fn[ ](?P<function>\w+)
       | (?P<end>\})$
     )|include_(?:str|bytes)!\(\s*"(?P<included>[^"]+)"
     """,
     re.MULTILINE | re.VERBOSE,
 )
+# A macro outside of functions may define a test for any word among its arguments.
+MACRO_CALL = re.compile(r"^\w+! ?[({\[](.*(?:\n .*|\n(?=\n| ))*)", re.MULTILINE)
 
 
 @dataclass
@@ -60,6 +62,8 @@ def read_file(file: Path, module: Module, sources: Sources) -> None:
     sources.add(file, module.is_test_only)
     # The compiler reports a missing file.
     text = file.read_text(errors="replace") if file.is_file() else ""
+    for arguments in MACRO_CALL.findall(text):
+        sources.tests.update(module.prefix + word for word in re.findall(r"\b[a-z]\w+", arguments))
     modules = [module]
     is_test = False
     path = None
@@ -76,10 +80,7 @@ def read_file(file: Path, module: Module, sources: Sources) -> None:
         elif item["end"] and item["indent"] == outer.indent:
             modules.pop()
         elif item["function"] and is_test:
-            # The name of a test that a macro defines can be any word of the file.
-            is_in_macro = item["function"].startswith("$")
-            names = re.findall(r"\b[a-z]\w*_\w+", text) if is_in_macro else [item["function"]]
-            sources.tests.update(outer.prefix + name for name in names)
+            sources.tests.add(outer.prefix + item["function"])
         elif name := item["module"]:
             prefix = f"{outer.prefix}{name}::"
             is_test_only = outer.is_test_only or is_behind_cfg_test(text, item.start())
