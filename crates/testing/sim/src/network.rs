@@ -334,18 +334,18 @@ impl Network {
     /// Opens a stream. This takes no longer than the first frame, since connections are kept open.
     /// A dead process refuses; on a cut link there is no answer.
     async fn dial(self: &Arc<Self>, way: Way, call: Call) -> Result<Line, Unreached> {
-        let now = self.setting.now();
-        if self.is_misdirected(way) {
-            self.setting.clock.sleep(SILENCE).await;
-            return Err(Unreached::Silent);
-        }
-        let cut = self.lock().cut(way, now);
-        if let Some(cut) = cut {
-            let given_up = now + SILENCE;
-            self.setting.clock.sleep_until(cut.until.min(given_up)).await;
-            if cut.until >= given_up {
+        let deadline = self.setting.now() + SILENCE;
+        // A sleep can end in another cut, above all if the caller is paused. A cut breaks its
+        // streams only once, so one that opened later would lose its frames without an error.
+        while let Some(cut) = self.current_cut(way) {
+            self.setting.clock.sleep_until(cut.until.min(deadline)).await;
+            if cut.until >= deadline {
                 return Err(Unreached::Silent);
             }
+        }
+        if self.is_misdirected(way) {
+            self.setting.clock.sleep_until(deadline).await;
+            return Err(Unreached::Silent);
         }
         let listener = self.lock().listeners.get(&way.to).cloned();
         let Some(listener) = listener else {
@@ -360,6 +360,11 @@ impl Network {
         self.find(way);
         self.introduce(way);
         Ok(Line { out, back })
+    }
+
+    fn current_cut(&self, way: Way) -> Option<Spell> {
+        let now = self.setting.now();
+        self.lock().cut(way, now)
     }
 
     /// Records a frame in the trace.
@@ -467,6 +472,50 @@ mod tests {
         assert_eq!(words(&heard), [(0, "one"), (2, "two"), (2, "three"), (3, "end")]);
         let heard = read(|network, way| network.cut(way.back(), Duration::from_secs(3)));
         assert_eq!(words(&heard), [(0, "one"), (3, "broken")]);
+    }
+
+    /// Why a dial fails, and after how many milliseconds. It begins in a cut of 500 ms, and its
+    /// caller is paused from 100 ms until `resumed_ms`. A second cut lasts from 600 ms until
+    /// `healed_ms`. No process listens, so a dial that gets through is refused.
+    fn dial_across_two_cuts(resumed_ms: u64, healed_ms: u64) -> (Unreached, u128) {
+        let setting = setting();
+        let network = Network::new(setting.clone(), Dice::new(2));
+        let clock = setting.clock.clone();
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let main = async move {
+            let way = Way { from: 0, to: 1 };
+            let caller = Owner(1);
+            let dialer = network.clone();
+            network.cut(way, Duration::from_millis(500));
+            clock.spawn(caller, async move {
+                let error = dialer.dial(way, Call::Exchange).await.err().unwrap();
+                sender.send((error, dialer.setting.now().as_millis())).unwrap();
+            });
+            clock.sleep_until(Duration::from_millis(100)).await;
+            clock.stop(caller);
+            clock.sleep_until(Duration::from_millis(600)).await;
+            network.cut(way, Duration::from_millis(healed_ms - 600));
+            clock.sleep_until(Duration::from_millis(resumed_ms)).await;
+            clock.resume(caller);
+            clock.sleep(Duration::from_secs(10)).await;
+        };
+        let budget = Budget { steps: 1_000, time: Duration::from_secs(60) };
+        setting.clock.run(main, Order::Fifo, budget).unwrap();
+        receiver.try_recv().unwrap()
+    }
+
+    #[test]
+    fn dial_that_wakes_in_a_second_long_cut_times_out() {
+        assert_eq!(dial_across_two_cuts(700, 5_000), (Unreached::Silent, SILENCE.as_millis()));
+        // By then the second cut has broken its streams.
+        assert_eq!(dial_across_two_cuts(3_000, 5_000), (Unreached::Silent, 3_000));
+    }
+
+    #[test]
+    fn dial_that_wakes_in_a_second_short_cut_waits_for_its_end() {
+        let (error, at_ms) = dial_across_two_cuts(700, 1_400);
+        assert_eq!(error, Unreached::Refused);
+        assert!(at_ms >= 1_400, "{at_ms} ms");
     }
 
     #[test]
