@@ -54,12 +54,7 @@ impl LogStore {
             sizes: Sizes::default(),
             entries_lock: Arc::default(),
         };
-        if let Some(index) = records::drop_torn_end(&log.disk.entries)? {
-            tracing::warn!(index, "dropped a log entry that a crash cut short");
-        }
-        if let Some(purged) = log.fact::<LogId>(PURGED)? {
-            records::remove_through(&log.disk.entries, purged.index)?;
-        }
+        clean_up_after_crash(&log.disk.facts, &log.disk.entries)?;
         let vote = log.fact(VOTE)?.unwrap_or(NO_VOTE);
         let next = log.log_state()?.last_log_id.next_index();
         log.disk.mark().check(Height { vote, next })?;
@@ -112,9 +107,7 @@ impl LogStore {
     }
 
     fn fact<T: DeserializeOwned>(&self, name: &str) -> io::Result<Option<T>> {
-        let Some(bytes) = self.disk.facts.get(name.as_bytes())? else { return Ok(None) };
-        let decoded = codec::decode(&bytes, FACT_BYTES_MAX);
-        decoded.map(Some).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+        read_fact(&self.disk.facts, name)
     }
 
     fn state(&self, fact: &str, value: &impl Serialize) -> io::Result<()> {
@@ -266,6 +259,24 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         self.forget_through(log_id)
     }
+}
+
+/// Removes the records that are not part of the log: the last one if its write was interrupted, and
+/// those that an interrupted compaction left.
+pub(crate) fn clean_up_after_crash(facts: &Tree, entries: &Tree) -> io::Result<()> {
+    if let Some(index) = records::drop_torn_end(entries)? {
+        tracing::warn!(index, "dropped a log entry that a crash cut short");
+    }
+    if let Some(purged) = read_fact::<LogId>(facts, PURGED)? {
+        records::remove_through(entries, purged.index)?;
+    }
+    Ok(())
+}
+
+fn read_fact<T: DeserializeOwned>(facts: &Tree, name: &str) -> io::Result<Option<T>> {
+    let Some(bytes) = facts.get(name.as_bytes())? else { return Ok(None) };
+    let decoded = codec::decode(&bytes, FACT_BYTES_MAX);
+    decoded.map(Some).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
 fn entry(record: &[u8]) -> io::Result<Entry> {

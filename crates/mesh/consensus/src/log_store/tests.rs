@@ -115,6 +115,29 @@ async fn a_log_that_silently_lost_its_end_is_damaged() {
 }
 
 #[tokio::test]
+async fn corruption_hits_a_live_entry_after_a_crash_at_any_write() {
+    let open = |memory: &MemoryDisk| LogStore::open(Disk::in_memory(Path::new("here"), memory));
+    let memory = MemoryDisk::default();
+    let log = open(&memory).unwrap();
+    log.write((1..=4).map(|index| entry_at(index, 10))).unwrap();
+    log.disk.durable().await.unwrap();
+    // Six unsynced writes: the purged index, two removals, and the three parts of one entry.
+    log.forget_through(entry_at(2, 0).log_id).unwrap();
+    log.write([entry_at(5, 10_000)]).unwrap();
+    for kept in 0..=6 {
+        let crashed = memory.copy();
+        crashed.crash(kept);
+        assert!(open(&crashed.copy()).is_ok(), "{kept} writes");
+        for choice in 0..5 {
+            let damaged = crashed.copy();
+            damaged.corrupt(choice);
+            let kind = open(&damaged).err().map(|error| error.kind());
+            assert_eq!(kind, Some(io::ErrorKind::InvalidData), "{kept} writes, choice {choice}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn an_append_message_stays_small_but_always_holds_an_entry() {
     let home = tempfile::tempdir().unwrap();
     let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
