@@ -76,15 +76,13 @@ async fn drain(mut incoming: Incoming) {
     while let Some(Ok(_)) = incoming.next().await {}
 }
 
-/// The parents chosen from the roster, or the seeds while the roster is unknown. None if this node
-/// has stopped at an entry that it cannot read: every parent would send the same one again.
+/// The parents chosen from the roster and the seeds. None if this node has stopped at an entry that
+/// it cannot read: every parent would send the same one again.
 fn candidates(node: &Follow) -> Vec<NodeName> {
     if node.replica.is_halted() {
         return Vec::new();
     }
-    let role = node.group.role();
-    let parents = parents::choose(&node.name, role, &node.members.peers());
-    if parents.is_empty() && !role.leads { node.seeds() } else { parents }
+    parents::choose(&node.name, node.group.role(), &node.members.peers(), node.seeds())
 }
 
 async fn follow_one(node: &Follow, parent: &NodeName) -> Parted {

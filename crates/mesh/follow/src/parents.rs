@@ -30,13 +30,34 @@ fn wave(peer: &Peer) -> Wave {
     }
 }
 
-/// Possible parents, the best first. The leader has none.
-pub(crate) fn choose(me: &NodeName, role: Role, peers: &[Peer]) -> Vec<NodeName> {
-    let Some(own) = peers.iter().find(|peer| peer.name == *me) else { return Vec::new() };
+/// Possible parents, the best first. The leader has none. The seeds come last, and only if the
+/// roster offers no parent or does not list this node.
+pub(crate) fn choose(
+    me: &NodeName,
+    role: Role,
+    peers: &[Peer],
+    mut seeds: Vec<NodeName>,
+) -> Vec<NodeName> {
     if role.leads {
         return Vec::new();
     }
-    let own_wave = if role.votes { Wave::Voter } else { wave(own) };
+    let own = peers.iter().find(|peer| peer.name == *me);
+    let mut parents = from_roster(me, own, role, peers);
+    if own.is_none() || parents.is_empty() {
+        seeds.retain(|seed| !parents.contains(seed));
+        parents.append(&mut seeds);
+    }
+    parents
+}
+
+fn from_roster(me: &NodeName, own: Option<&Peer>, role: Role, peers: &[Peer]) -> Vec<NodeName> {
+    let own_wave = match own {
+        _ if role.votes => Wave::Voter,
+        Some(own) => wave(own),
+        // The roster may be from before this node joined, and its seeds may be gone. The leader and
+        // the voters are above it whatever its tiers are.
+        None => Wave::Middle,
+    };
     let leading = peers.iter().filter_map(|peer| peer.leads).max();
     let suits = |peer: &&Peer| {
         let wave = match wave(peer) {
@@ -48,7 +69,7 @@ pub(crate) fn choose(me: &NodeName, role: Role, peers: &[Peer]) -> Vec<NodeName>
     };
     let order = |peer: &&Peer| {
         let middle = own_wave == Wave::Edge && wave(peer) == Wave::Middle;
-        let near = peer.region == own.region;
+        let near = own.is_some_and(|own| peer.region == own.region);
         let seed = xxh3_64_with_seed(me.as_str().as_bytes(), 0);
         let lot = xxh3_64_with_seed(peer.name.as_str().as_bytes(), seed);
         (!(middle && near), !near, lot)
@@ -108,7 +129,33 @@ mod tests {
         let own = peers.iter().find(|peer| peer.name == me).unwrap();
         let leads = own.leads == Some(3);
         let role = Role { votes: own.votes, leads, ..Role::default() };
-        choose(&me, role, peers).iter().map(NodeName::to_string).collect()
+        choose(&me, role, peers, Vec::new()).iter().map(NodeName::to_string).collect()
+    }
+
+    fn parents_with_seeds(me: &str, peers: &[Peer], seeds: &[&str]) -> Vec<String> {
+        let seeds = seeds.iter().map(|seed| seed.parse().unwrap()).collect();
+        let parents = choose(&me.parse().unwrap(), Role::default(), peers, seeds);
+        parents.iter().map(NodeName::to_string).collect()
+    }
+
+    #[test]
+    fn unlisted_node_follows_the_live_leader_and_voters_before_its_seeds() {
+        let mut mesh = mesh();
+        let mut parents = parents_with_seeds("new", &mesh, &["seed", "vote"]);
+        parents[..2].sort();
+        assert_eq!(parents, ["lead", "vote", "seed"]);
+        mesh[1].alive = false;
+        assert_eq!(parents_with_seeds("new", &mesh, &[]), ["lead"]);
+        assert_eq!(parents_with_seeds("new", &[], &["seed"]), ["seed"]);
+    }
+
+    #[test]
+    fn listed_node_follows_its_seeds_only_without_another_parent() {
+        let mut mesh = mesh();
+        assert_eq!(parents_with_seeds("mid-eu", &mesh, &["seed"]), ["lead", "vote"]);
+        mesh[0].alive = false;
+        mesh[1].alive = false;
+        assert_eq!(parents_with_seeds("mid-eu", &mesh, &["seed"]), ["seed"]);
     }
 
     #[test]
