@@ -85,7 +85,8 @@ cases are for situations that are rare with random faults:
   writes     viewers change pages with POST, and read them again through the same edge
   management tokens are revoked while they are in use, and conditional writes race each other
   limits     clients above and below rate limits send to nine edges, which are partitioned at first
-  rollouts   a site is changed by rollouts and purged all the time, among ordinary faults
+             (only l0)
+  rollouts   a site is changed by rollouts and purged all the time, among ordinary faults (only l0)
 
 The full runs (cargo test runs a part of them):
   cargo run --release -p sim -- --level l0 --seeds 2000     500 simulated hours
@@ -149,6 +150,9 @@ pub(crate) enum Misread {
     /// A flag whose value is missing or invalid.
     #[error("{0}: expected {1}")]
     Value(&'static str, String),
+    /// A profile that runs only at the other level, which is given here.
+    #[error("--profile {0}: expected --level {1}")]
+    WrongLevel(Profile, Level),
     /// No task was given.
     #[error("expected a seed, --seeds N or --mutants")]
     Nothing,
@@ -225,24 +229,10 @@ impl Said {
         };
         let profiles = self.profiles.unwrap_or(usual);
         let level = self.level.unwrap_or(Level::L1);
-        for (profile, flag) in [
-            (Profile::Restarts, "--profile restarts"),
-            (Profile::Orders, "--profile orders"),
-            (Profile::Outages, "--profile outages"),
-            (Profile::Keys, "--profile keys"),
-            (Profile::StaleIfError, "--profile stale-if-error"),
-            (Profile::Deploys, "--profile deploys"),
-            (Profile::Moves, "--profile moves"),
-        ] {
-            if level == Level::L1 && profiles.contains(&profile) {
-                return Err(Misread::Value(flag, "--level l0".into()));
+        for profile in &profiles {
+            if let Some(required) = profile.required_level().filter(|it| *it != level) {
+                return Err(Misread::WrongLevel(*profile, required));
             }
-        }
-        if level == Level::L0 && profiles.iter().any(|profile| profile.needs_real_raft()) {
-            return Err(Misread::Value(
-                "--profile damage, addresses, distance or hand-overs",
-                "--level l1".into(),
-            ));
         }
         Ok(Arguments { wish, profiles, mutant: self.mutant, level })
     }
@@ -269,11 +259,10 @@ fn profiles(word: Option<String>) -> Result<Vec<Profile>, Misread> {
     if word == "all" {
         return Ok(Profile::ALL.into());
     }
-    let mut profiles = Profile::ALL.into_iter().chain(Profile::DIRECTED);
-    let named = profiles.find(|profile| profile.as_str() == word);
+    let named = Profile::iter().find(|profile| profile.as_str() == word);
     let expected = || {
-        let expected = "calm, ordinary, heavy, correlated, comeback, recovery, orders or all";
-        Misread::Value("--profile", expected.into())
+        let names: Vec<&str> = Profile::iter().map(Profile::as_str).collect();
+        Misread::Value("--profile", format!("{} or all", names.join(", ")))
     };
     named.map(|profile| vec![profile]).ok_or_else(expected)
 }
@@ -331,6 +320,21 @@ mod tests {
     }
 
     #[test]
+    fn help_lists_exactly_the_profiles_that_are_accepted() {
+        let (_, option) = HELP.split_once("--profile P").unwrap();
+        let (option, _) = option.split_once("(default").unwrap();
+        let (general, special) = option.split_once("special cases").unwrap();
+        for profile in Profile::ALL {
+            assert!(general.contains(profile.as_str()), "{profile}");
+        }
+        let mut listed: Vec<&str> = special.split(',').map(str::trim).collect();
+        let mut accepted = Profile::DIRECTED.map(Profile::as_str);
+        listed.sort_unstable();
+        accepted.sort_unstable();
+        assert_eq!(listed, accepted);
+    }
+
+    #[test]
     fn a_word_that_is_not_ours_is_refused() {
         for line in [
             "",
@@ -340,6 +344,8 @@ mod tests {
             "--seeds x",
             "7 --profile mild",
             "7 --profile restarts",
+            "7 --profile limits",
+            "7 --profile damage --level l0",
             "7 --seeds 3",
             "7 --length 0",
             "7 --record",

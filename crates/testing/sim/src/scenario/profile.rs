@@ -1,5 +1,7 @@
 //! The kinds of faults in a run.
 
+use super::Level;
+
 /// How many faults there are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Profile {
@@ -80,6 +82,38 @@ impl Profile {
         Profile::Distance,
         Profile::HandOvers,
     ];
+
+    /// Every profile that the command line accepts: those with random faults, then the directed.
+    pub fn iter() -> impl Iterator<Item = Profile> {
+        Profile::ALL.into_iter().chain(Profile::DIRECTED)
+    }
+
+    /// The only level at which it runs, or `None` if it runs at both.
+    pub const fn required_level(self) -> Option<Level> {
+        match self {
+            Profile::Calm
+            | Profile::Ordinary
+            | Profile::Heavy
+            | Profile::Correlated
+            | Profile::Comeback
+            | Profile::Recovery
+            | Profile::Sites
+            | Profile::Writes
+            | Profile::Management => None,
+            Profile::Restarts
+            | Profile::Orders
+            | Profile::Outages
+            | Profile::Keys
+            | Profile::Moves
+            | Profile::Limits
+            | Profile::Rollouts
+            | Profile::StaleIfError
+            | Profile::Deploys => Some(Level::L0),
+            Profile::Damage | Profile::Addresses | Profile::Distance | Profile::HandOvers => {
+                Some(Level::L1)
+            }
+        }
+    }
 
     /// Whether nodes come back as other instances or at other addresses.
     pub(crate) const fn changes_members(self) -> bool {
