@@ -88,13 +88,13 @@ cases are for situations that are rare with random faults:
              (only l0)
   rollouts   a site is changed by rollouts and purged all the time, among ordinary faults (only l0)
 
-The full runs (cargo test runs a part of them):
-  cargo run --release -p sim -- --level l0 --seeds 2000     500 simulated hours
-  cargo run --release -p sim -- --level l0 --profile recovery --seeds 200
-  cargo run --release -p sim -- --seeds 200
-  cargo run --release -p sim -- --replay 50
-  cargo run --release -p sim -- --tree
-  cargo run --release -p sim -- --bandwidth
+The full runs (tests/run --suite simulator runs a part of them):
+  cargo sim --level l0 --seeds 2000     500 simulated hours
+  cargo sim --level l0 --profile recovery --seeds 200
+  cargo sim --seeds 200
+  cargo sim --replay 50
+  cargo sim --tree
+  cargo sim --bandwidth
 ";
 
 /// The number of seeds for the large tree, and for the way of viewers.

@@ -14,7 +14,7 @@ use crate::children::{Counts, Errand, News};
 
 /// The command that replays a run.
 pub(crate) fn replay(errand: &Errand) -> String {
-    format!("cargo run -p sim -- {}", errand.arguments().join(" "))
+    format!("cargo sim {}", errand.arguments().join(" "))
 }
 
 /// Prints what happened in one run.

@@ -21,7 +21,7 @@ fn the_same_seed_gives_the_same_trace_in_two_processes() {
             let line = format!("{seed} --profile {profile} --trace");
             let [one, two] = [&line, &line].map(|line| run(line).stdout);
             assert!(one.len() > 10_000, "the events are in it");
-            assert!(one == two, "two traces differ: cargo run -p sim -- {line}");
+            assert!(one == two, "two traces differ: cargo sim {line}");
             traces.push(one);
         }
     }
