@@ -11,6 +11,8 @@ mod rollouts;
 use std::io::Write;
 use std::process::Command;
 
+use sim::{Level, Profile};
+
 /// Runs the simulator and expects that all went well.
 fn good(line: &str) {
     let mut sim = Command::new(env!("CARGO_BIN_EXE_sim"));
@@ -44,15 +46,33 @@ fn a_mesh_in_heavy_weather_keeps_every_promise() {
     good("--seeds 8 --profile heavy");
 }
 
-/// Each commit tries other seeds, so that CI covers more of them as time goes by.
 #[test]
-fn seeds_of_this_commit_keep_every_promise() {
+fn seeds_of_this_commit_keep_every_promise_at_l0() {
+    run_seeds_of_this_commit(Level::L0);
+}
+
+#[test]
+fn seeds_of_this_commit_keep_every_promise_at_l1() {
+    run_seeds_of_this_commit(Level::L1);
+}
+
+/// Runs every profile that supports `level`. Each commit tries other seeds, so that CI covers more
+/// of them as time goes by.
+fn run_seeds_of_this_commit(level: Level) {
     let git = Command::new("git").args(["rev-parse", "HEAD"]).output();
     let commit = git.map(|output| output.stdout).unwrap_or_default();
     let digits = commit.get(..8).map(String::from_utf8_lossy);
     // A source tarball has no commit.
     let first = digits.map_or(1_000, |digits| u64::from_str_radix(&digits, 16).unwrap());
-    good(&format!("--seeds 12 --from {first}"));
+    for profile in Profile::iter().filter(|it| it.required_level().is_none_or(|it| it == level)) {
+        // Both levels together should take at most five CPU minutes.
+        let count = match level {
+            Level::L0 => 1,
+            Level::L1 if Profile::ALL.contains(&profile) => 12,
+            Level::L1 => 2,
+        };
+        good(&format!("--seeds {count} --from {first} --level {level} --profile {profile}"));
+    }
 }
 
 #[test]
