@@ -90,7 +90,8 @@ impl FakeGossip {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds a new process of `node`, which knows no other.
+    /// Adds a new process of `node`. As with real gossip, it knows the roster that it has stored,
+    /// and takes only itself for alive.
     pub(crate) fn join(
         self: &Arc<Self>,
         node: usize,
@@ -98,9 +99,11 @@ impl FakeGossip {
         (group, replica): (Arc<dyn Group>, Arc<Replica>),
     ) -> Arc<FakeNeighbours> {
         self.beliefs()[node].fill(Belief::default());
+        self.beliefs()[node][node].seen_at = Some(self.setting.now());
         let view = Arc::new(View::build(LogPosition::ZERO, []));
         let mesh = ArcSwap::from_pointee(Mesh { view, alive: Box::default() });
         let neighbours = Arc::new(FakeNeighbours { gossip: self.clone(), node, replica, mesh });
+        neighbours.refresh();
         let seen = Seen { owner, group, neighbours: Arc::downgrade(&neighbours) };
         self.seen().insert(node, seen);
         neighbours
