@@ -1,7 +1,9 @@
 """Tests tests/run in a small workspace of its own: check.py TEST."""
 
+import contextlib
 import json
 import os
+import select
 import shutil
 import signal
 import subprocess
@@ -21,16 +23,21 @@ default-members = ["crates/shoal"]
 [profile.sim]
 inherits = "dev"
 """
-# Each test appends its name to the file $RAN. It fails if that name is in $FAIL, and hangs if it is
-# in $HANG.
+# Each test appends its name to the file $RAN. It fails if that name is in $FAIL, and waits for a
+# child process if it is in $HANG.
 RECORD = """\
 pub fn record(name: &str) {
     use std::io::Write;
+    let sleep = || std::process::Command::new("sleep").arg("600").spawn().unwrap();
+    let child = (var("HANG") == name).then(sleep);
+    if let Some(child) = &child {
+        std::fs::write(var("RAN") + ".pid", child.id().to_string()).unwrap();
+    }
     let file = std::fs::File::options().create(true).append(true).open(var("RAN"));
     file.unwrap().write_all(format!("{name}\\n").as_bytes()).unwrap();
     assert!(var("FAIL") != name);
-    if var("HANG") == name {
-        std::thread::sleep(std::time::Duration::from_secs(600));
+    if let Some(mut child) = child {
+        child.wait().unwrap();
     }
 }
 
@@ -193,6 +200,9 @@ def all_goes_on_with_the_suites_that_have_not_passed(checkout):
     process.send_signal(signal.SIGTERM)
     output = process.communicate()[0]
     assert process.returncode == 130 and "interrupted sim/lib" in output, output
+    child = int(checkout.ran.with_suffix(".pid").read_text())
+    with contextlib.suppress(ProcessLookupError):
+        assert select.select([os.pidfd_open(child)], [], [], 30)[0], "the test's child still runs"
     expect(checkout.run("--all", FAIL="sim_unit", status=1), {"sim_unit", "curl"})
     expect(checkout.run("--all"), {"sim_unit"})
     expect(checkout.run("--all"), set())

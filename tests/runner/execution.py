@@ -4,9 +4,11 @@ import math
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -188,6 +190,18 @@ def run_all(programs: list[Program], jobs: int, directory: Path) -> list[Outcome
                     report(outcome)
     finally:
         for run in runs:
-            run.process.terminate()
+            terminate(run.process.pid)
             print(f"\ninterrupted {run.program.name}: {', '.join(run.running)}")
     return outcomes
+
+
+def terminate(pid: int) -> None:
+    """Ends a process and its descendants: a test program that is ended does not stop its nodes."""
+    children = []
+    for file in Path(f"/proc/{pid}/task").glob("*/children"):
+        with suppress(OSError):
+            children += file.read_text().split()
+    with suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGTERM)
+    for child in children:
+        terminate(int(child))
