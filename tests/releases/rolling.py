@@ -23,8 +23,8 @@ VIEWERS = 6
 PROBE_SECONDS = 0.1
 # Until the last new connection has reached a disabled node. Its downloads may take longer.
 DISABLE_SECONDS = 0.5
-# Between two steps of the upgrade: two rounds of `choose`.
-REQUESTS = 80
+# Between two steps of the upgrade.
+REQUESTS = 400
 # A site that the viewers do not use.
 QUIET_HOST = "quiet.example"
 DEMO_SETTINGS = """
