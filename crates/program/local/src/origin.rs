@@ -135,7 +135,10 @@ impl Origin {
 
     /// The expected body of `bytes` bytes for `path` with `version`.
     pub fn body(path: &str, version: u64, bytes: usize) -> Vec<u8> {
-        line(path, version).into_bytes().into_iter().cycle().take(bytes).collect()
+        let line = line(path, version).into_bytes();
+        let mut body = line.repeat(bytes.div_ceil(line.len()));
+        body.truncate(bytes);
+        body
     }
 
     /// The path and version named in a body, or in its first line.

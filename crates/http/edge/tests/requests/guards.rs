@@ -243,19 +243,44 @@ fn cookies(resource: &str) -> String {
     )
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(200))]
+#[test]
+fn no_protected_file_is_served_without_its_guard_from_nginx() {
+    check_guards(Server::Nginx);
+}
 
-    #[test]
-    fn no_protected_file_is_served_without_its_guard(
+#[test]
+fn no_protected_file_is_served_without_its_guard_from_rfc() {
+    check_guards(Server::Rfc);
+}
+
+#[test]
+fn no_protected_file_is_served_without_its_guard_from_tomcat() {
+    check_guards(Server::Tomcat);
+}
+
+#[test]
+fn no_protected_file_is_served_without_its_guard_from_iis() {
+    check_guards(Server::Iis);
+}
+
+#[test]
+fn no_protected_file_is_served_without_its_guard_from_node() {
+    check_guards(Server::Node);
+}
+
+#[test]
+fn no_protected_file_is_served_without_its_guard_from_s3() {
+    check_guards(Server::S3);
+}
+
+/// Each server has a test of its own, so that these long tests can run on several cores.
+fn check_guards(server: Server) {
+    proptest!(ProptestConfig::with_cases(34), |(
         (mut rules, rewrite, place) in (guard(), rewrite(), 0..3_usize),
         error_page in proptest::option::of(select(vec!["/admin/sorry", "/film/sorry", "/pub/sorry"])),
-        server in select(vec![
-            Server::Nginx, Server::Rfc, Server::Tomcat, Server::Iis, Server::Node, Server::S3,
-        ]),
         features in features(),
         targets in proptest::collection::vec(target(), 60),
-    ) {
+    )| {
         // A block also lets its own viewers see the error page; only credentials are demanded.
         let has_login = rules.iter().any(|rule| rule.get("forward_auth").or(rule.get("client_certificate")).is_some());
         let error_page = error_page.filter(|page| has_login || !page.starts_with("/admin"));
@@ -294,7 +319,7 @@ proptest! {
         let pay = Ask::with_method(Method::POST, "/go/pay/1").body(form);
         lab.ask("e1", pay.with("content-type:application/x-www-form-urlencoded"));
         prop_assert!(lab.origin.seen().iter().all(|seen| seen.body != b"cvv=123"));
-    }
+    });
 }
 
 #[test]
