@@ -261,14 +261,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 }
 
-/// Removes the records that are not part of the log: the last one if its write was interrupted, and
-/// those that an interrupted compaction left.
+/// Removes the records that are not part of the log: those that an interrupted compaction left, and
+/// the last one if its write was interrupted.
 pub(crate) fn clean_up_after_crash(facts: &Tree, entries: &Tree) -> io::Result<()> {
-    if let Some(index) = records::drop_torn_end(entries)? {
-        tracing::warn!(index, "dropped a log entry that a crash cut short");
-    }
+    // First, since a last record whose removal was interrupted would look damaged.
     if let Some(purged) = read_fact::<LogId>(facts, PURGED)? {
         records::remove_through(entries, purged.index)?;
+    }
+    if let Some(index) = records::drop_torn_end(entries)? {
+        tracing::warn!(index, "dropped a log entry that a crash cut short");
     }
     Ok(())
 }

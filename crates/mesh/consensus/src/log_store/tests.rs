@@ -115,6 +115,23 @@ async fn a_log_that_silently_lost_its_end_is_damaged() {
 }
 
 #[tokio::test]
+async fn log_opens_after_a_crash_at_any_write_of_purging_its_last_entry() {
+    let open = |memory: &MemoryDisk| LogStore::open(Disk::in_memory(Path::new("here"), memory));
+    let memory = MemoryDisk::default();
+    let log = open(&memory).unwrap();
+    log.write([entry_at(1, 10_000)]).unwrap();
+    log.disk.durable().await.unwrap();
+    // Four unsynced writes: the purged index, and the removals of three parts.
+    log.forget_through(entry_at(1, 0).log_id).unwrap();
+    for kept in 0..=4 {
+        let crashed = memory.copy();
+        crashed.crash(kept);
+        let last = open(&crashed).and_then(|log| log.log_state()).unwrap().last_log_id;
+        assert_eq!(last, Some(entry_at(1, 0).log_id), "{kept} writes");
+    }
+}
+
+#[tokio::test]
 async fn corruption_hits_a_live_entry_after_a_crash_at_any_write() {
     let open = |memory: &MemoryDisk| LogStore::open(Disk::in_memory(Path::new("here"), memory));
     let memory = MemoryDisk::default();
