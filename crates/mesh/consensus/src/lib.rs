@@ -13,6 +13,7 @@
 
 pub mod autopilot;
 pub mod compaction;
+mod corruption;
 mod directory;
 mod disk;
 mod error;

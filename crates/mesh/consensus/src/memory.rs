@@ -8,8 +8,6 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::fault::Fault;
-use crate::log_store::clean_up_after_crash;
-use crate::tree::Tree;
 
 /// A disk in memory. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -72,27 +70,6 @@ impl MemoryDisk {
     /// An independent disk with the same content.
     pub fn copy(&self) -> MemoryDisk {
         self.lock().clone().into()
-    }
-
-    /// Flips a bit in the stored entry or snapshot that `choice` selects, or loses everything if
-    /// there is none. Only data that the next process needs is chosen, so the log is always lost.
-    /// A process that still uses the disk loses its access.
-    pub fn corrupt(&self, choice: usize) {
-        let memory = Memory::open(self);
-        let [facts, log] = ["facts", "log"].map(|name| Tree::Memory(memory.clone(), name));
-        if clean_up_after_crash(&facts, &log).is_err() {
-            // The next process fails in the same way, so the log is lost already.
-            return;
-        }
-        let Content { trees, files, .. } = &mut *self.lock();
-        let entries = trees.get_mut("log").into_iter().flat_map(BTreeMap::values_mut);
-        let mut values: Vec<&mut Bytes> = entries.chain(files.values_mut()).collect();
-        let Some(at) = choice.checked_rem(values.len()) else { return trees.clear() };
-        let mut bytes = values[at].to_vec();
-        if let Some(last) = bytes.last_mut() {
-            *last ^= 1;
-        }
-        *values[at] = bytes.into();
     }
 
     fn lock(&self) -> MutexGuard<'_, Content> {
