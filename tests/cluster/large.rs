@@ -22,7 +22,8 @@ const RUN: u64 = 4;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Result<()> {
-    let stage = Stage::serving(&long_timeouts(seven()), 3).await?;
+    let stage = Stage::set_alone(&long_timeouts(seven()), 3).await?;
+    stage.publish().await?;
     let (doors, target) = (stage.doors(), format!("/film?bytes={FILM}&ranges=served"));
     let expected = Origin::body("/film", 0, FILM);
     let first: Vec<usize> = (0..FILM).step_by(PIECE).collect();
