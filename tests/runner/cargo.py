@@ -11,7 +11,7 @@ from pathlib import Path
 from . import workspace
 from .workspace import Target, Workspace
 
-CARGO = shutil.which(os.environ.get("CARGO", "cargo")) or "cargo"
+CARGO = os.environ.get("CARGO") or shutil.which("cargo") or "cargo"
 # The simulator has a profile of its own, which has the same name, and shares its build with
 # `cargo sim`.
 SIM = "sim"
@@ -69,7 +69,7 @@ def run(root: Path, arguments: list[str]) -> str:
     try:
         cargo = subprocess.run([CARGO, *arguments], cwd=root, stdout=subprocess.PIPE, text=True)
     except FileNotFoundError:
-        sys.exit("cargo is not installed, or not in PATH: see https://rustup.rs")
+        sys.exit(f"{CARGO} is not installed, or not in PATH: see https://rustup.rs")
     if cargo.returncode != 0:
         sys.exit(cargo.returncode)
     return cargo.stdout

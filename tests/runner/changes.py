@@ -5,7 +5,12 @@ from pathlib import Path
 from .workspace import Package, Workspace
 
 # Every build depends on these.
-BUILD_FILES = ("Cargo.toml", "Cargo.lock", ".cargo/config.toml")
+BUILD_FILES = (
+    "Cargo.toml",
+    "Cargo.lock",
+    ".cargo/config.toml",
+    "crates/testing/workspace-hack/Cargo.toml",
+)
 # Their tests run scripts and read examples from all over the repository.
 READ_OTHER_FILES = ("shoal", "testbed")
 # Its tests also follow the manual.
@@ -26,7 +31,7 @@ def affected_programs(workspace: Workspace, changed: set[Path]) -> set[str]:
     compiled = {file for target in targets for file in target.sources.files}
     for file in changed:
         owner = owner_of(workspace, file)
-        if owner and file.parent == owner.directory and file.name in ("Cargo.toml", "build.rs"):
+        if owner and file not in compiled and is_input_of_library(owner, file):
             rebuilt.add(owner.name)
         elif file.suffix == ".md":
             readers.add(READS_DOCUMENTS)
@@ -39,6 +44,11 @@ def affected_programs(workspace: Workspace, changed: set[Path]) -> set[str]:
         for program in workspace.programs
         if program.package in rebuilt | testers | readers or program.sources.files & changed
     }
+
+
+def is_input_of_library(package: Package, file: Path) -> bool:
+    """Anything in `src` may be: a macro can include files by names that it computes."""
+    return file.relative_to(package.directory).parts[0] in ("Cargo.toml", "build.rs", "src")
 
 
 def owner_of(workspace: Workspace, file: Path) -> Package | None:

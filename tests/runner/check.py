@@ -1,9 +1,7 @@
 """Tests tests/run in a small workspace of its own: check.py TEST."""
 
-import contextlib
 import json
 import os
-import select
 import shutil
 import signal
 import subprocess
@@ -153,6 +151,14 @@ def expect(seen, expected):
     assert seen == expected, f"expected {expected}, got {seen}"
 
 
+def is_running(pid):
+    """A process that has ended has no command line, even before its parent has waited for it."""
+    try:
+        return Path(f"/proc/{pid}/cmdline").read_bytes() != b""
+    except OSError:
+        return False
+
+
 def only_the_selected_programs_are_built(checkout):
     expect(checkout.run("nothing", status=1), set())
     assert "no test matches" in checkout.output, checkout.output
@@ -178,6 +184,7 @@ def changes_select_what_they_can_affect(checkout):
         "crates/edge/tests/requests.rs": {"edge_request", "tidy"},
         "crates/edge/tests/new.json": {"edge_unit", "edge_request", "tidy"},
         "crates/edge/src/lib.rs": with_edge,
+        "crates/edge/src/console.js": with_edge,
         "crates/edge/Cargo.toml": with_edge,
         "page.html": everything,
         "crates/hedge/src/lib.rs": {"hedge_unit", "mesh", "tidy"},
@@ -200,9 +207,10 @@ def all_goes_on_with_the_suites_that_have_not_passed(checkout):
     process.send_signal(signal.SIGTERM)
     output = process.communicate()[0]
     assert process.returncode == 130 and "interrupted sim/lib" in output, output
-    child = int(checkout.ran.with_suffix(".pid").read_text())
-    with contextlib.suppress(ProcessLookupError):
-        assert select.select([os.pidfd_open(child)], [], [], 30)[0], "the test's child still runs"
+    deadline = time.monotonic() + 30
+    while is_running(checkout.ran.with_suffix(".pid").read_text()):
+        assert time.monotonic() < deadline, "the test's child still runs"
+        time.sleep(0.05)
     expect(checkout.run("--all", FAIL="sim_unit", status=1), {"sim_unit", "curl"})
     expect(checkout.run("--all"), {"sim_unit"})
     expect(checkout.run("--all"), set())
@@ -210,8 +218,12 @@ def all_goes_on_with_the_suites_that_have_not_passed(checkout):
     expect(checkout.run(FAIL="mesh", status=1), FIRST_TIER)
     expect(checkout.run("mesh"), {"mesh"})
     expect(checkout.run("--all"), FIRST_TIER)
+    expect(checkout.run("curl", FAIL="curl", status=1), {"curl"})
+    expect(checkout.run("--all"), {"curl"})
     everything = FIRST_TIER | {"sim_unit", "curl"}
     expect(checkout.run("--all", "--again"), everything)
+    expect(checkout.run("--all", SHOAL_KILLS="1"), everything)
+    expect(checkout.run("--all"), everything)
     checkout.append("guide.md")
     expect(checkout.run("--all"), everything)
 
@@ -231,6 +243,10 @@ def a_test_that_filters_would_miss_fails_the_run(checkout):
     checkout.append("crates/hedge/src/lib.rs", "#[test] fn unformatted() {}\n")
     expect(checkout.run("-p", "hedge", status=1), set())
     assert "hedge/lib has the test unformatted" in checkout.output, checkout.output
+    # Also if it is the only test of its program.
+    checkout.append("crates/base/src/lib.rs", "#[test] fn alone() {}\n")
+    expect(checkout.run(status=1), set())
+    assert "base/lib has the test alone" in checkout.output, checkout.output
 
 
 if __name__ == "__main__":

@@ -189,8 +189,10 @@ def run_all(programs: list[Program], jobs: int, directory: Path) -> list[Outcome
                     progress.clear()
                     report(outcome)
     finally:
+        # Before any output, which fails if the terminal has closed.
         for run in runs:
             terminate(run.process.pid)
+        for run in runs:
             print(f"\ninterrupted {run.program.name}: {', '.join(run.running)}")
     return outcomes
 

@@ -1,14 +1,16 @@
 """Remembers which suites have passed on the present tree, so that `--all` can go on from there."""
 
+import hashlib
 import json
 import os
+import re
 from pathlib import Path
 
 from . import git
 from .workspace import Workspace
 
 # With other values of these, a suite runs other checks.
-VARIABLES = ("CI", "CLOUDFRONT_CHECKS", "ROLLOUT_CHECKS", "TESTBED_BACKENDS", "TESTBED_CHAOS")
+VARIABLES = re.compile(r"CI|SEED|UPDATE|(SHOAL|TESTBED|PROPTEST)_.*|.*_CHECKS")
 
 
 class Passes:
@@ -35,11 +37,15 @@ class Passes:
         new.replace(self.file)
 
     def present_tree(self) -> str | None:
-        variables = [f"{name}={os.environ[name]}" for name in VARIABLES if name in os.environ]
+        variables = [
+            f"{name}={os.environ[name]}" for name in sorted(os.environ) if VARIABLES.fullmatch(name)
+        ]
         try:
-            return " ".join([git.digest_of_tree(self.root), *variables])
+            tree = " ".join([git.digest_of_tree(self.root), *variables])
         except git.GitError:
             return None
+        # A variable may hold a token, which must not be written down.
+        return hashlib.sha256(os.fsencode(tree)).hexdigest()
 
 
 def read(file: Path) -> dict[str, list[str]]:

@@ -31,6 +31,13 @@ class Selection:
         )
 
     def programs(self, all_programs: list[Target]) -> list[Target]:
-        """Those whose sources have a selected test."""
-        named = (it for it in all_programs if self.pattern.search(it.name))
-        return [it for it in named if any(self.has(it.name, test) for test in it.sources.tests)]
+        """Those whose sources have a selected test.
+
+        A program without any counts as having one without a name, so that a build checks that.
+        """
+        return [
+            program
+            for program in all_programs
+            if self.pattern.search(program.name)
+            and any(self.has(program.name, test) for test in program.sources.tests or [""])
+        ]
