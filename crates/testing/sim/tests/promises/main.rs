@@ -63,7 +63,7 @@ fn run_seeds_of_this_commit(level: Level) {
     let commit = git.map(|output| output.stdout).unwrap_or_default();
     let digits = commit.get(..8).map(String::from_utf8_lossy);
     // A source tarball has no commit.
-    let first = digits.map_or(1_000, |digits| u64::from_str_radix(&digits, 16).unwrap());
+    let first = digits.and_then(|digits| u64::from_str_radix(&digits, 16).ok()).unwrap_or(1_000);
     for profile in Profile::iter().filter(|it| it.required_level().is_none_or(|it| it == level)) {
         // Both levels together should take at most five CPU minutes.
         let count = match level {
