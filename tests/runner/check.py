@@ -21,8 +21,8 @@ default-members = ["crates/shoal"]
 [profile.sim]
 inherits = "dev"
 """
-# Each test appends its name to the file $RAN. It fails if that name is in $FAIL, and waits for a
-# child process if it is in $HANG.
+# Each test appends its name to the file $RAN. It fails if that name is in $FAIL, crashes if it is
+# in $ABORT, and waits for a child process if it is in $HANG.
 RECORD = """\
 pub fn record(name: &str) {
     use std::io::Write;
@@ -34,6 +34,9 @@ pub fn record(name: &str) {
     let file = std::fs::File::options().create(true).append(true).open(var("RAN"));
     file.unwrap().write_all(format!("{name}\\n").as_bytes()).unwrap();
     assert!(var("FAIL") != name);
+    if var("ABORT") == name {
+        std::process::abort();
+    }
     if let Some(mut child) = child {
         child.wait().unwrap();
     }
@@ -219,6 +222,10 @@ def all_goes_on_with_the_suites_that_have_not_passed(checkout):
     expect(checkout.run("mesh"), {"mesh"})
     expect(checkout.run("--all"), FIRST_TIER)
     expect(checkout.run("curl", FAIL="curl", status=1), {"curl"})
+    expect(checkout.run("--all"), {"curl"})
+    expect(checkout.run("curl", FAIL="curl", SHOAL_LOG="debug", status=1), {"curl"})
+    expect(checkout.run("--all"), set())
+    expect(checkout.run("curl", ABORT="curl", status=1), {"curl"})
     expect(checkout.run("--all"), {"curl"})
     everything = FIRST_TIER | {"sim_unit", "curl"}
     expect(checkout.run("--all", "--again"), everything)

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -36,6 +37,8 @@ CPU_BOUND = re.compile(r"(sim|advice|caching|control|edge|model|placement|policy
 POLL_SECONDS = 0.1
 # Between two lines of progress, if they are not for a terminal.
 PROGRESS_SECONDS = 30
+# Is called at once with the program and name of each failed test, since a run may be interrupted.
+OnFailure = Callable[[str, str], None]
 RESULT = re.compile(r"\btest (\S+)(?: - should panic)? \.\.\. (.*)\n")
 
 
@@ -114,7 +117,7 @@ class Run:
             if result[1] in self.running:
                 self.seconds_by_test[result[1]] = now - self.running.pop(result[1])
                 self.begin_next_test(now)
-                progress.count(f"{self.program.name} {result[1]}", result[2] == "FAILED")
+                progress.count(self.program.name, result[1], result[2] == "FAILED")
         if not has_ended:
             return None
         status = self.process.returncode = os.waitstatus_to_exitcode(wait_status)
@@ -122,6 +125,8 @@ class Run:
         if "test result: " not in output:
             output += f"it ended during these tests: {', '.join(self.running)}\n"
             status = status or 1
+            for test in self.running:
+                progress.count(self.program.name, test, True)
         seconds = now - self.began
         cpu_seconds = usage.ru_utime + usage.ru_stime
         return Outcome(
@@ -136,17 +141,19 @@ class Run:
 class Progress:
     """A line that a terminal overwrites, and that a log gets now and then."""
 
-    def __init__(self, tests: int) -> None:
+    def __init__(self, tests: int, on_failure: OnFailure) -> None:
+        self.on_failure = on_failure
         self.tests = tests
         self.ended = 0
         self.began = time.monotonic()
         self.shown = self.began
 
-    def count(self, test: str, has_failed: bool) -> None:
+    def count(self, program: str, test: str, has_failed: bool) -> None:
         self.ended += 1
         if has_failed:
+            self.on_failure(program, test)
             self.clear()
-            print(f"FAILED {test}", flush=True)
+            print(f"FAILED {program} {test}", flush=True)
 
     def show(self, runs: list[Run]) -> None:
         now = time.monotonic()
@@ -166,10 +173,12 @@ class Progress:
             print("\r\x1b[K", end="")
 
 
-def run_all(programs: list[Program], jobs: int, directory: Path) -> list[Outcome]:
+def run_all(
+    programs: list[Program], jobs: int, directory: Path, on_failure: OnFailure
+) -> list[Outcome]:
     pending = sorted(programs, key=lambda program: program.rank)
     meshes_max = max(1, CPUS // 2)
-    progress = Progress(sum(len(program.tests) for program in programs))
+    progress = Progress(sum(len(program.tests) for program in programs), on_failure)
     runs: list[Run] = []
     outcomes = []
     try:

@@ -30,6 +30,11 @@ class Passes:
             others = [it for it in self.suites() if it != suite]
             self.write([*others, suite] if has_passed else others)
 
+    def revoke(self, suite: str) -> None:
+        """Leaves the record of another tree, or of other variables, as it is."""
+        if suite in self.suites():
+            self.set(suite, False)
+
     def write(self, suites: list[str]) -> None:
         self.file.parent.mkdir(parents=True, exist_ok=True)
         new = self.file.with_suffix(f".{os.getpid()}")
