@@ -17,6 +17,8 @@ use tokio::io::{AsyncRead, AsyncSeek, ReadBuf};
 use tokio::task::spawn_blocking;
 use tower_http::services::fs::{Backend, File, Metadata};
 
+use crate::private::node_data;
+
 #[derive(Clone)]
 pub(crate) struct Files {
     /// It is resolved for each file, since a deploy may replace it or a link in it.
@@ -44,6 +46,7 @@ impl Files {
             || !is_public(&self.root, path)
             || !is_public(&root, &real)
             || overlap(&root, &self.private).is_some()
+            || node_data(&real).is_some()
         {
             return Err(ErrorKind::NotFound.into());
         }
@@ -51,7 +54,7 @@ impl Files {
         let file = OpenOptions::new().read(true).custom_flags(flags).open(&real)?;
         // A directory on the way may have become a link meanwhile.
         if fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
-            .is_ok_and(|it| !is_public(&root, &it))
+            .is_ok_and(|it| !is_public(&root, &it) || it != real && node_data(&it).is_some())
         {
             return Err(io::Error::other("the file has moved"));
         }

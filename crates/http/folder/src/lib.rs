@@ -3,6 +3,7 @@
 //! Either is reached by a connection. That of a folder leads to a file server in this process.
 
 mod files;
+mod private;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -16,6 +17,7 @@ use tokio::net::UnixStream;
 use tokio_util::either::Either;
 
 use files::Files;
+pub use private::{CACHE_MARKER, DATA_MARKER, LOGS_MARKER};
 
 /// A path whose content is served, or that is connected to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +30,10 @@ pub struct LocalOrigin {
 
 /// A folder would give viewers private files.
 #[derive(Debug, thiserror::Error)]
-#[error("the folder {folder} would publish {private}: serve another folder, or move that away")]
+#[error(
+    "the folder {folder} would publish {private}: serve another folder, or move that away{}",
+    private::marker_advice(.private)
+)]
 pub struct Exposure {
     folder: PathBuf,
     private: PathBuf,
@@ -46,12 +51,14 @@ impl LocalOrigin {
         })
     }
 
-    /// The same, which never serves these files and directories, wherever its path leads later.
+    /// The same, which never serves these files and directories, wherever its path leads later. No
+    /// folder serves the data of a node, listed or not.
     pub fn protecting(self, private: &[PathBuf]) -> Result<LocalOrigin, Exposure> {
         let private: Arc<[PathBuf]> = private.iter().map(|path| resolved(path)).collect();
         let folder = resolved(&self.path);
-        match files::overlap(&folder, &private).filter(|_| !self.is_socket) {
-            Some(private) => Err(Exposure { folder, private: private.clone() }),
+        let listed = files::overlap(&folder, &private).map(PathBuf::as_path);
+        match listed.or_else(|| private::node_data(&folder)).filter(|_| !self.is_socket) {
+            Some(private) => Err(Exposure { private: private.to_owned(), folder }),
             None => Ok(LocalOrigin { private, ..self }),
         }
     }

@@ -86,6 +86,39 @@ async fn nothing_hidden_or_outside_is_served() {
 }
 
 #[tokio::test]
+async fn data_of_any_node_is_not_served() {
+    let (home, origin) = site();
+    let www = home.path().join("www");
+    let private = [
+        "node/node.toml",
+        "node/authority/secret",
+        "old/instance",
+        "old/raft/db",
+        "tls/edge.key",
+        "ssd/objects",
+        "ssd/shop/a.log",
+    ];
+    let public =
+        ["tls/ca.pem", "ssd/video.mp4", "slides/talk.key", "git/objects", "app/instance", "a.log"];
+    let markers = [("node", DATA_MARKER), ("ssd", CACHE_MARKER), ("ssd", LOGS_MARKER)];
+    let markers = markers.map(|(directory, name)| format!("{directory}/{name}"));
+    for name in private.into_iter().chain(public).chain(markers.iter().map(String::as_str)) {
+        fs::create_dir_all(www.join(name).parent().unwrap()).unwrap();
+        fs::write(www.join(name), name).unwrap();
+    }
+    symlink("node/node.toml", www.join("link")).unwrap();
+    for name in private.into_iter().chain(["link", "node"]) {
+        assert!(get(&origin, &format!("/{name}"), "").await.starts_with("HTTP/1.1 404"), "{name}");
+    }
+    for name in public {
+        assert!(get(&origin, &format!("/{name}"), "").await.ends_with(name), "{name}");
+    }
+    for folder in ["www/node", "www/node/authority", "www/old"] {
+        assert!(at(&home, folder).is_err(), "{folder}");
+    }
+}
+
+#[tokio::test]
 async fn file_with_the_same_size_and_mtime_is_another_version() {
     let (home, origin) = site();
     let response = get(&origin, "/about.html", "").await;

@@ -54,7 +54,13 @@ impl Foundation {
         let credentials = Arc::new(load_credentials(config)?);
         let identity = credentials.identity().clone();
         let papers = Arc::new(Papers::new(config, credentials.clone()));
-        directory::create(&config.data_dir)?;
+        directory::create_marked(&config.data_dir)?;
+        for disk in &config.cache.disks {
+            directory::mark(&disk.directory, folder::CACHE_MARKER);
+        }
+        for logs in config.access_logs.iter().filter(|it| !it.path.starts_with(&config.data_dir)) {
+            directory::mark(&logs.path, folder::LOGS_MARKER);
+        }
         let migrated = migration::run(&config.data_dir, &credentials).await;
         migrated.map_err(|error| lost_log::handle(config, error))?;
         let member = MemberFile::read(&config.data_dir)?;

@@ -21,6 +21,24 @@ pub fn create(directory: &Path) -> anyhow::Result<()> {
     check_writable(directory)
 }
 
+/// The same for a node's data directory, which is marked so that no folder origin serves it.
+pub fn create_marked(directory: &Path) -> anyhow::Result<()> {
+    create(directory)?;
+    mark(directory, folder::DATA_MARKER);
+    Ok(())
+}
+
+/// Leaves the empty file `marker` in `directory`. A node must start on a full disk too.
+pub(crate) fn mark(directory: &Path, marker: &str) {
+    let path = directory.join(marker);
+    let created = || fs::create_dir_all(directory).and_then(|()| File::create(&path));
+    if !path.exists()
+        && let Err(error) = created()
+    {
+        tracing::warn!(%error, file = %path.display(), "cannot mark a directory as private");
+    }
+}
+
 /// Records the instance of `directory`, once there is a log for it.
 pub fn record(directory: &Path, instance: Instance) -> anyhow::Result<()> {
     write(directory, FILE, &instance.to_string())

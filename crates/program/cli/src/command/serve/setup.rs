@@ -41,7 +41,7 @@ pub(super) enum Setup {
 
 /// Forms a new mesh of one node in `region`.
 pub(super) fn form(data_dir: &Path, region: &Region) -> anyhow::Result<()> {
-    directory::create(data_dir)?;
+    directory::create_marked(data_dir)?;
     let name = "node-1".parse()?;
     enrol::create_mesh([data_dir, &data_dir.join("tls")], &name, region, Tiers::ALL)?;
     node_file::create(data_dir, &name, "bootstrap = true")
@@ -59,7 +59,7 @@ pub(super) async fn join(
     region: Option<Region>,
     config: impl FnOnce() -> anyhow::Result<Config>,
 ) -> anyhow::Result<Setup> {
-    directory::create(data_dir)?;
+    directory::create_marked(data_dir)?;
     let (used, token_text) = (data_dir.join(USED), token.to_string());
     if fs::read_to_string(&used).is_ok_and(|text| text == token_text) {
         return Ok(Setup::Known);
