@@ -22,6 +22,10 @@ pub(crate) fn check(at: &str, site: &Distribution, given: &CacheBehavior, warnin
             all seven methods in allowed_methods";
         warnings.add(format!("{at}.field_level_encryption"), message);
     }
+    let keys =
+        [("origin_request_policy.body_bytes_max", given.origin_request_policy.body_bytes_max == 0)];
+    let message = "0 refuses every body with 413: for the largest limit, write \"64GiB\"";
+    warnings.add_each(at, &keys, message);
     // A file that an older `shoal get` wrote lists all methods, although nobody chose them.
     let is_open = given.trusted_key_groups.is_empty();
     if is_open && given.allowed_methods == Methods::All && site.signs_for(given) {

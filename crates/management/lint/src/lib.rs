@@ -34,6 +34,9 @@ use model::{CacheBehavior, Definitions, Distribution};
 pub use crls::{certificate_expiries, crl_expiries, expired_crls, issuer_of};
 pub use texts::invisible_character;
 
+/// Rows of one list that get a warning.
+const REDIRECT_WARNINGS_MAX: usize = 20;
+
 /// A setting that does not do what it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
@@ -116,6 +119,11 @@ pub fn prepare_document(document: &mut Document) -> Result<Vec<Warning>, Misfit>
     let mut warnings = definitions(&[&*document].into_iter().collect());
     for warning in &mut warnings {
         warning.key = warning.key.split_once('.').map_or("", |(_, key)| key).to_owned();
+    }
+    if let Document::RedirectList(list) = document {
+        let found = list.redirects.iter().filter_map(texts::invisible_in_redirect);
+        let warning = |message| Warning { key: "redirects".into(), message, is_exposure: false };
+        warnings.extend(found.take(REDIRECT_WARNINGS_MAX).map(warning));
     }
     Ok(warnings)
 }

@@ -33,6 +33,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
                 another tenant: add issuer";
             warnings.add(format!("rules[{at}].jwt"), message);
         }
+        check_second_password(site, at, warnings);
         check_hosts(site, at, warnings);
         check_user_agents(rule, at, warnings);
         check_target(rule, at, warnings);
@@ -70,6 +71,45 @@ pub(crate) fn check_passwords(site: &Distribution) -> Result<(), Misfit> {
         }
     }
     Ok(())
+}
+
+/// A request has one name and password, and must pass every rule that it meets.
+fn check_second_password(site: &Distribution, at: usize, warnings: &mut Warnings) {
+    let users = |rule: &Rule| {
+        let users = rule.basic_auth.as_ref().filter(|_| rule.mode == Mode::Enforce)?.users.keys();
+        Some(users.cloned().collect::<Vec<_>>())
+    };
+    let rule = &site.rules[at];
+    let Some(own) = users(rule) else { return };
+    for (earlier, other) in site.rules[..at].iter().enumerate() {
+        let Some(others) = users(other).filter(|_| share_requests(&other.when, &rule.when)) else {
+            continue;
+        };
+        let admitted = match own.iter().filter(|user| others.contains(user)).count() {
+            0 => "nobody gets in, since they have no user in common",
+            // A few of the users for a part of the paths is what such rules are good for.
+            common if other.when != rule.when && common == own.len().min(others.len()) => continue,
+            common if common == own.len().max(others.len()) => "a password must be right for both",
+            _ => "only the users of both get in",
+        };
+        let message = format!(
+            "rules[{earlier}] asks for a password for the same requests, so {admitted}: list all \
+             users in one rule, or exclude these paths from the wider rule with when.not"
+        );
+        return warnings.add(format!("rules[{at}].basic_auth"), message);
+    }
+}
+
+/// Whether some request surely meets both: their paths overlap, and other conditions do not differ.
+fn share_requests(one: &Conditions, other: &Conditions) -> bool {
+    let rest = |when: &Conditions| Conditions { path: Vec::new(), ..when.clone() };
+    let is_open = |when: &Conditions| rest(when) == Conditions::default();
+    let covers = |wide: &Conditions, narrow: &Conditions| {
+        let covers = |path| wide.path.iter().any(|it| pattern::covers(it.canonical(), path));
+        (rest(wide) == rest(narrow) || is_open(wide))
+            && (wide.path.is_empty() || narrow.path.iter().any(|it| covers(it.canonical())))
+    };
+    covers(one, other) || covers(other, one)
 }
 
 /// A request for another host never reaches the site's rules.
@@ -166,6 +206,32 @@ mod tests {
             let found = crate::prepare(&mut toml::from_str(&text).unwrap()).unwrap();
             let said: String = found.iter().map(ToString::to_string).collect();
             assert!(said.starts_with(expected) && said.is_empty() == expected.is_empty(), "{said}");
+        }
+    }
+
+    #[test]
+    fn second_password_for_the_same_requests_gets_a_warning() {
+        let rule = |when: &str, users: &[&str]| {
+            let hash = "{SHA}UWuXg/ylF+7L0dBk2i0WUxCxl1k=";
+            let users = users.iter().map(|user| format!("basic_auth.users.{user} = '{hash}'\n"));
+            format!("[[rules]]\nwhen = {{ {when} }}\n{}", String::from_iter(users))
+        };
+        let staff = "path = '/staff/*'";
+        for (first, users, expected) in [
+            (staff, &["bob"][..], "nobody gets in"),
+            ("", &["bob"], "nobody gets in"),
+            ("path = '/staff/pay/*'", &["bob"], "nobody gets in"),
+            (staff, &["ann", "bob"], "only the users of both"),
+            ("", &["ann", "bob"], ""),
+            (staff, &["ann"], "right for both"),
+            ("path = '/shop/*'", &["bob"], ""),
+            ("not.path = '/staff/*'", &["bob"], ""),
+        ] {
+            let rules = rule(first, users) + &rule(staff, &["ann"]);
+            let text = format!("name = 'a'\norigin = 'a'\n{rules}");
+            let found = crate::prepare(&mut toml::from_str(&text).unwrap()).unwrap();
+            let said: String = found.iter().map(ToString::to_string).collect();
+            assert!(said.contains(expected) && said.is_empty() == expected.is_empty(), "{said}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Any text of a site: variables where none is replaced, and characters that nobody sees.
 
 use model::Distribution;
+use model::redirect_list::ListedRedirect;
 use serde_json::Value;
 
 use crate::Warnings;
@@ -19,6 +20,15 @@ pub fn invisible_character(text: &str) -> Option<String> {
         "has the invisible character U+{:04X}, which counts: unless it is meant, type this anew",
         u32::from(found)
     ))
+}
+
+/// The same for the source or the target of a listed redirect.
+pub(crate) fn invisible_in_redirect(row: &ListedRedirect) -> Option<String> {
+    let texts = [Some(row.from.path.as_str()), row.to.as_ref().map(|to| to.as_str())];
+    // All of these characters are beyond ASCII, and a list may have 200,000 rows.
+    let mut candidates =
+        texts.into_iter().flatten().filter(|it| it.contains('%') || !it.is_ascii());
+    candidates.find_map(|text| Some(format!("{text:.80} {}", invisible_character(text)?)))
 }
 
 pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
@@ -72,6 +82,18 @@ fn variable(text: &str, is_page: bool) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+
+    #[test]
+    fn invisible_character_in_a_redirect_list_gets_a_warning() {
+        for (from, to, count) in [("/a\u{200b}", "/b", 1), ("/a", "/b\u{feff}", 1), ("/ä", "/b", 0)]
+        {
+            let list = json!({ "name": "moved", "redirects": [{ "from": from, "to": to }] });
+            let list: model::RedirectList = serde_json::from_value(list).unwrap();
+            let found = crate::prepare_document(&mut list.into()).unwrap();
+            assert_eq!(found.len(), count, "{found:?}");
+            assert!(found.iter().all(|it| it.message.contains("invisible character U+")));
+        }
+    }
 
     #[test]
     fn text_without_its_effect_gets_a_warning() {
