@@ -47,6 +47,7 @@ checks! {
 checks! {
     "mixed.py":
     delta_survives_a_restart_and_is_erased_with_its_dictionary,
+    image_is_erased_with_every_query,
 }
 
 checks! {

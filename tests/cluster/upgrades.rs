@@ -32,7 +32,7 @@ async fn a_mesh_goes_from_protocol_2_to_3_node_by_node_and_no_viewer_notices() -
     for node in edges.into_iter().chain(voters).chain([leader.clone()]) {
         upgrade(&mut stage, &node).await.with_context(|| format!("{node} is upgraded"))?;
         upgraded.push(node.clone());
-        let all = if upgraded.len() == five().len() { 6 } else { 2 };
+        let all = if upgraded.len() == five().len() { 7 } else { 2 };
         is_spoken(&stage, &upgraded, all).await?;
         let version = stage.origin.change();
         let key = format!("after {node}");
@@ -61,7 +61,7 @@ async fn upgrade(stage: &mut Stage, node: &NodeName) -> Result<()> {
     Ok(())
 }
 
-/// `upgraded` speak protocol 6, the others 2, and every node knows what all of them speak.
+/// `upgraded` speak protocol 7, the others 2, and every node knows what all of them speak.
 async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<()> {
     for node in stage.running() {
         eventually("what everybody speaks is known", async || {
@@ -70,7 +70,7 @@ async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<
             ensure!(spoken == Some(by_all), "{spoken:?} is spoken by all");
             for listed in &status.nodes {
                 let newest =
-                    if upgraded.iter().any(|one| one.as_str() == listed.name) { 6 } else { 2 };
+                    if upgraded.iter().any(|one| one.as_str() == listed.name) { 7 } else { 2 };
                 ensure!(listed.protocol == Some(newest), "{} {:?}", listed.name, listed.protocol);
             }
             Ok(())

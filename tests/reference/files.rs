@@ -48,7 +48,75 @@ fn node_has_the_documented_defaults_and_bounds() -> Result<()> {
             }
             for (bound, step) in [("minimum", -1), ("maximum", 1)] {
                 let Some(bound) = property[bound].as_i64() else { continue };
-                ensure!(with(json!(bound + step)).is_err(), "{path}.{key}: {bound} is no bound");
+                // What a release has accepted still loads, with a warning that names the key.
+                let beyond = with(json!(bound + step));
+                let is_named =
+                    |config: &String| config.contains(&format!("{key}: {} given", bound + step));
+                ensure!(beyond.iter().all(is_named), "{path}.{key}: {bound} is no bound");
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The bounds of a site's numbers are in their types, and again in `Distribution::check`.
+#[test]
+fn site_has_the_documented_bounds() -> Result<()> {
+    let base = json!({
+        "name": "a",
+        "versioned_files": true,
+        "origins": [
+            { "id": "a", "domain_name": "a", "response_timeout_seconds": 1 },
+            { "id": "b", "domain_name": "b", "health_check": { "path": "/" } },
+        ],
+        "origin_groups": [{ "id": "origin", "members": ["a", "b"], "balance": "cookie" }],
+        "default_cache_behavior": { "fixed_response": {} },
+        "custom_error_responses": [{ "error_code": 404, "response_page_path": "/", "response_code": 200 }],
+        "origin_budget": { "requests_per_second": 1 },
+        "rules": [
+            { "respond": { "status": 200 } },
+            { "rate_limit": { "requests": 1, "per": "1s" } },
+            { "bandwidth_limit": { "bytes_per_second": 1_024 } },
+        ],
+    });
+    let schema = site_schema()?;
+    for (object, at) in [
+        ("Distribution", ""),
+        ("RequestLimits", "/limits"),
+        ("CacheShare", "/cache_share"),
+        ("ChallengeSettings", "/challenge"),
+        ("OriginBudget", "/origin_budget"),
+        ("Origin", "/origins/0"),
+        ("HealthCheck", "/origins/1/health_check"),
+        ("CustomErrorResponse", "/custom_error_responses/0"),
+        ("FixedResponse", "/default_cache_behavior/fixed_response"),
+        ("OriginRequestPolicy", "/default_cache_behavior/origin_request_policy"),
+        ("Respond", "/rules/0/respond"),
+        ("RateLimit", "/rules/1/rate_limit"),
+        ("BandwidthLimit", "/rules/2/bandwidth_limit"),
+    ] {
+        let numbers = entries(&schema["$defs"][object]["properties"]);
+        let numbers: Vec<_> = numbers.filter(|(_, it)| it["maximum"].is_i64()).collect();
+        ensure!(!numbers.is_empty(), "{object} has no bounded number");
+        for (key, property) in numbers {
+            let is_accepted = |value: i64| {
+                let mut site = base.clone();
+                let table = at.split('/').skip(1).fold(&mut site, |table, key| {
+                    match key.parse::<usize>() {
+                        Ok(index) => &mut table[index],
+                        Err(_) => &mut table[key],
+                    }
+                });
+                table[key] = value.into();
+                let site = control::document_from_json(Kind::Distribution, site);
+                site.is_ok_and(|it| it.as_distribution().is_some_and(|it| it.check_new().is_ok()))
+            };
+            for (bound, step) in [("minimum", -1), ("maximum", 1)] {
+                let bound = property[bound].as_i64().context("no bound")?;
+                ensure!(
+                    is_accepted(bound) && !is_accepted(bound + step),
+                    "{object}.{key}: {bound}"
+                );
             }
         }
     }

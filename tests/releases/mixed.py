@@ -13,7 +13,9 @@ from kit import HOST, MIB, Mesh, Node, content, eventually
 OLD = "/scripts/app.0a1b2c3d.js"
 NEW = "/scripts/app.4e5f6a7b.js"
 VIDEO = "/large/video.mp4"
-IMAGE = "/images/photo.png?w=32"
+PHOTO = "/images/photo.png"
+IMAGE = f"{PHOTO}?w=32"
+CROPPED = f"{IMAGE}&crop=faces"
 
 
 def versioned_site(mesh: Mesh) -> str:
@@ -81,16 +83,46 @@ def delta_survives_a_restart_and_is_erased_with_its_dictionary(program: str) -> 
         assert "delta" not in node.shoal("explain", HOST + OLD)
 
 
+def image_is_erased_with_every_query(program: str) -> None:
+    with Mesh(program) as mesh:
+        node = mesh.add("node", "--bootstrap", "--disk-gib=0.25").start().leased()
+        node.apply(versioned_site(mesh))
+        copies = [content(f"{PHOTO}?crop=faces", 1), resized(node, CROPPED)]
+        spared = resized(node, "/images/photo.png2.png?w=32")
+        eventually("all is on disk", lambda: all(is_on_disk(node, it) for it in [*copies, spared]))
+        # The request drops the purged copies from the index, and stores new ones.
+        mesh.origin.version += 1
+        node.shoal("purge", HOST + PHOTO)
+        copies.append(resized(node, CROPPED))
+        assert copies[2] != copies[1]
+        node.shoal("cache", "erase", HOST + PHOTO)
+        assert not any(is_on_disk(node, it) for it in copies)
+        assert is_on_disk(node, spared)
+
+
+def preset_with_a_new_key_applies_beside_an_old_node(new: str, old: str) -> None:
+    with Mesh(new) as mesh:
+        start(mesh, new, [old])
+        site = mesh.origin.distribution().replace("origins =", 'preset = "nextjs"\norigins =')
+        for node in mesh.nodes:
+            node.apply(site, "--strict")
+        (mesh.directory / "off.toml").write_text(
+            site.replace("preset", "nextjs_images = false\npreset")
+        )
+        refused = mesh.run("apply", "off.toml", f"--admin=http://{mesh.nodes[1].admin}")
+        assert "protocol 7 for the key nextjs_images" in refused.stderr, refused.stderr
+
+
 def old_edge_works_with_new_shields(new: str, old: str) -> None:
-    assert_tiers_work_together(old, [new, new])
+    assert_tiers_work_together(new, old, [new, new])
 
 
 def new_edge_works_with_old_shields(new: str, old: str) -> None:
-    assert_tiers_work_together(new, [old, old])
+    assert_tiers_work_together(new, new, [old, old])
 
 
 def new_edge_works_with_an_old_and_a_new_shield(new: str, old: str) -> None:
-    assert_tiers_work_together(new, [old, new])
+    assert_tiers_work_together(new, new, [old, new])
 
 
 def both_builds_compute_the_same_delta(new: str, old: str) -> None:
@@ -103,7 +135,7 @@ def both_builds_compute_the_same_delta(new: str, old: str) -> None:
     assert len(deltas) == 1, deltas
 
 
-def assert_tiers_work_together(edge_program: str, shield_programs: list[str]) -> None:
+def assert_tiers_work_together(new: str, edge_program: str, shield_programs: list[str]) -> None:
     with Mesh(shield_programs[0]) as mesh:
         edge = start(mesh, edge_program, shield_programs)
         shields = mesh.nodes[:-1]
@@ -120,7 +152,8 @@ def assert_tiers_work_together(edge_program: str, shield_programs: list[str]) ->
 
         image = resized(edge)
         assert sorted(one.counter("shoal_images_computed_total") for one in shields) == [0, 1]
-        for through in mesh.nodes:
+        programs = [*shield_programs, edge_program]
+        for through, program in zip(mesh.nodes, programs, strict=True):
             assert edge.get("/page").body == content("/page", mesh.origin.version)
             mesh.origin.version += 1
             tags = ["--tag=page", "--tag=photo.png"]
@@ -128,10 +161,19 @@ def assert_tiers_work_together(edge_program: str, shield_programs: list[str]) ->
             assert edge.get("/page").body == content("/page", mesh.origin.version), through.name
             purged, image = image, resized(edge)
             assert image != purged, through.name
+            # Only a node of this build adds the other queries.
+            if program == new:
+                cropped = resized(edge, CROPPED)
+                mesh.origin.version += 1
+                through.shoal("purge", HOST + PHOTO, "--wait=fenced")
+                assert resized(edge, CROPPED) != cropped, through.name
+                through.shoal("cache", "erase", HOST + PHOTO)
+                through.shoal("purge", HOST + "/page", "--wait=fenced")
+                image = resized(edge)
 
 
-def resized(edge: Node) -> bytes:
-    response = edge.get(IMAGE)
+def resized(edge: Node, target: str = IMAGE) -> bytes:
+    response = edge.get(target)
     # A PNG has its width at this offset.
     assert int.from_bytes(response.body[16:20]) == 32, response.headers
     return response.body

@@ -5,6 +5,7 @@ pub mod name;
 pub mod definition_name;
 pub mod rollout_id;
 pub mod misfit;
+pub mod bounded;
 pub mod percent;
 pub mod wildcard;
 pub mod name_pattern;

@@ -15,18 +15,19 @@ mod reports;
 mod config;
 
 pub use base::{
-    date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent, redact,
-    rollout_id, size, sort, test_switches, wildcard,
+    bounded, date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent,
+    redact, rollout_id, size, sort, test_switches, wildcard,
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{
     address_set, cloudfront, definitions, notification, real_time_log, redirect_list, resource,
     rollout, token,
 };
-pub use mesh::{mesh_settings, node, position, secret, zone};
+pub use mesh::{mesh_settings, node, position, protocol, secret, zone};
 pub use message::{field, fields, image, media_type, url};
 pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_key};
 pub use reports::{evidence, explanation, rehearsal, traffic};
+use site::bounds;
 pub use site::{
     behavior, cache_share, classification, distribution, error_page, function, images, logging,
     origin, origin_response, policy, price_class, purging, rule, versioned, viewer_certificate,
@@ -35,6 +36,7 @@ pub use viewers::{country, network, party, prefix, viewer};
 
 pub use address_set::AddressSet;
 pub use behavior::CacheBehavior;
+pub use bounded::Bounded;
 pub use cache_share::CacheShare;
 pub use certificate::{
     Certificate, CertificateName, CertificateOrigin, NamedCertificate, certificate_names,

@@ -204,6 +204,9 @@ pub const COMMAND_BYTES_MAX: usize = 4 * 1024 * 1024;
 pub const SNAPSHOT_BYTES_MAX: usize = 512 * 1024 * 1024;
 /// Bytes of one frame between peers; snapshots and bodies travel in several.
 pub const FRAME_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Further URLs of one request by which purges cover its response. A rule, a function and an error
+/// page each add up to three. Peers refuse a question with more.
+pub const OTHER_URLS_MAX: usize = 9;
 /// Bytes of one gossip message: chitchat's own ceiling is 65,507, plus the envelope.
 pub const GOSSIP_BYTES_MAX: usize = 128 * 1024;
 /// Bytes of one body chunk on its way between tasks or peers.

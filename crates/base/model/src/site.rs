@@ -11,6 +11,7 @@ pub mod viewer_certificate;
 pub mod logging;
 pub mod purging;
 pub mod cache_share;
+pub(crate) mod bounds;
 pub mod rule;
 pub mod versioned;
 pub mod images;

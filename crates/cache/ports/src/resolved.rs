@@ -6,11 +6,12 @@ mod with_origin;
 use std::sync::Arc;
 
 use http::HeaderMap;
+use model::limits::OTHER_URLS_MAX;
 use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path, RequestHeaders};
 use policy::access::unsigned;
-use policy::bypass;
 use policy::function::{ChosenOrigin, Flaw};
 use policy::origin_response::Rules;
+use policy::{OtherBehavior, bypass};
 
 pub use detour::Detour;
 
@@ -61,9 +62,7 @@ impl Resolved {
 
     /// The same from the origin or group `id`, unless a function has chosen an origin.
     pub fn at_origin(&self, id: &str) -> Result<Resolved, Flaw> {
-        if self.behavior().target_origin_id == id
-            || self.detour().is_some_and(|it| it.origin.is_some())
-        {
+        if self.behavior().target_origin_id == id || self.detour().is_some_and(Detour::has_origin) {
             return Ok(self.clone());
         }
         let detour = Detour::along(self.behavior(), Some(ChosenOrigin::called(id)));
@@ -109,6 +108,12 @@ impl Resolved {
         Resolved { earlier: (!earlier.is_empty()).then(|| Arc::new(earlier)), ..self }
     }
 
+    /// The same, which purges of these `paths` cover too, as far as a question has room for them.
+    pub fn with_other_urls(&self, paths: impl IntoIterator<Item = Path>) -> Resolved {
+        let all = self.earlier_paths().cloned().chain(paths);
+        self.clone().with_earlier(all.take(OTHER_URLS_MAX))
+    }
+
     /// The same without the parameters of a signature.
     pub fn unsigned(&self) -> Resolved {
         self.with_queries(&unsigned)
@@ -147,6 +152,12 @@ impl Resolved {
     #[inline]
     pub fn guards(&self) -> Vec<&CacheBehavior> {
         policy::guards(&self.distribution, [&self.asked.path].into_iter().chain(self.viewer_path()))
+    }
+
+    /// The behaviors of the other readings of its path.
+    #[inline]
+    pub fn other_behaviors(&self) -> Vec<OtherBehavior> {
+        policy::other_behaviors(&self.distribution, &self.asked.path, self.place)
     }
 
     /// Why a request with `headers` is in the `bypass` lists of its behavior, if it is.
@@ -203,6 +214,11 @@ impl Resolved {
     /// The cache behavior that applies, for the account of the request.
     pub fn target(&self) -> Target {
         Target { distribution: self.distribution.clone(), place: self.place }
+    }
+
+    /// The index of that behavior, if it is not the default.
+    pub fn place(&self) -> Option<usize> {
+        self.place
     }
 
     /// The cache behavior that applies.

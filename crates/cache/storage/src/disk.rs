@@ -40,7 +40,6 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use model::{CacheKey, DistributionName, Moment, Secret};
 use ports::{Demand, Entry, Host, Ownership};
 use tokio::sync::oneshot;
-use wire::caches::Urls;
 
 use crate::Weigh;
 use crate::occupancy::{MeanAge, Tally};
@@ -52,8 +51,9 @@ use format::{Row, print};
 use reader::Room;
 pub(crate) use shares::Shares;
 pub use status::{Condition, DiskOptions, DiskStatus, Verified};
+pub(crate) use volume::Records;
 use volume::{InMemory, Volume};
-pub(crate) use writer::Occasion;
+pub(crate) use writer::{Erasure, Occasion};
 use writer::{Offer, PAUSE_BYTES_MAX, Work};
 
 /// How long a disk that failed or was slow is left alone.
@@ -275,12 +275,11 @@ impl Disk {
         }
     }
 
-    /// Overwrites all that it has of `url`, which has these marks, and counts the records.
-    pub(crate) async fn erase(&self, url: Urls, marks: [u64; 2]) -> io::Result<u64> {
+    /// Overwrites all that it has of some URLs, and counts the records.
+    pub(crate) async fn erase(&self, erasure: Arc<Erasure>) -> io::Result<u64> {
         let (answer, erased) = oneshot::channel();
         let queue = lock(&self.queue).clone();
-        let is_sent =
-            queue.is_some_and(|queue| queue.send(Work::Erase(url, marks, answer)).is_ok());
+        let is_sent = queue.is_some_and(|queue| queue.send(Work::Erase(erasure, answer)).is_ok());
         let gone = || io::Error::other("the node stops");
         if is_sent { erased.await.map_err(|_| gone())? } else { Err(gone()) }
     }
@@ -313,12 +312,13 @@ impl Disk {
     /// seen all. This blocks.
     pub(crate) fn visit(
         &self,
+        records: Records,
         mut see: impl FnMut(&CacheKey, &Entry) -> ControlFlow<()>,
     ) -> io::Result<bool> {
         let Some(volume) = self.shared.volume.load_full() else { return Ok(false) };
         let is_ready = *self.shared.condition() == Condition::Ready;
         for segment in 0..volume.segments() {
-            let seen = volume.visit_starts(segment, |record| {
+            let seen = volume.visit_starts(segment, records, |record| {
                 let (key, entry) = (record.key, self.shared.context.read(record));
                 entry.map_or(ControlFlow::Continue(()), |entry| see(&key, &entry))
             })?;

@@ -21,8 +21,8 @@ use tokio::task::spawn_blocking;
 use wire::caches::{Occupancy, Urls};
 
 use crate::disk::{
-    Disk, DiskOptions, DiskStatus, Occasion, SEVERAL_PATHS, Shares, Surroundings, Verified,
-    has_url, url_mark,
+    Disk, DiskOptions, DiskStatus, Erasure, Occasion, Records, SEVERAL_PATHS, Shares, Surroundings,
+    Verified, has_url, url_mark,
 };
 use crate::promotion::Promotion;
 use crate::{Memory, Weigh, occupancy};
@@ -134,20 +134,11 @@ impl Store {
         is_over: impl Fn() -> bool,
         mut see: impl FnMut(&Entry) -> bool,
     ) -> bool {
-        let mut is_complete = true;
-        for disk in &self.disks {
-            let visited = disk.visit(|key, entry| {
-                if !self.memory.has_start(key.ring_point()) && see(entry) {
-                    disk.forget(key);
-                }
-                if is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-            });
-            is_complete &= visited.unwrap_or_else(|error| {
-                tracing::warn!(%error, "a disk of the cache cannot be searched");
-                false
-            });
-        }
-        is_complete
+        self.visit(Records::Live, &is_over, &mut |disk, key, entry| {
+            if !self.memory.has_start(key.ring_point()) && see(entry) {
+                disk.forget(key);
+            }
+        })
     }
 
     /// The number of hits whose object had to be read from a disk.
@@ -188,15 +179,51 @@ impl Store {
         found
     }
 
-    /// Overwrites all that the disks have of one URL, and what is derived from it. Returns the
-    /// number of records.
-    pub async fn erase(&self, url: &Urls) -> io::Result<u64> {
-        let Some(marks) = self.marks_of(url) else {
-            return Err(io::Error::other("only single URLs can be erased"));
-        };
+    /// Calls `see` with everything that can still be read on the disks, without the bodies: also
+    /// what was purged or replaced. Returns whether it has seen all before `is_over`. This blocks.
+    pub fn visit_all_records(
+        &self,
+        is_over: impl Fn() -> bool,
+        mut see: impl FnMut(&Entry),
+    ) -> bool {
+        self.visit(Records::All, &is_over, &mut |_, _, entry| see(entry))
+    }
+
+    fn visit(
+        &self,
+        records: Records,
+        is_over: &dyn Fn() -> bool,
+        see: &mut dyn FnMut(&Disk, &CacheKey, &Entry),
+    ) -> bool {
+        let mut is_complete = true;
+        for disk in &self.disks {
+            let visited = disk.visit(records, |key, entry| {
+                see(disk, key, entry);
+                if is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            });
+            is_complete &= visited.unwrap_or_else(|error| {
+                tracing::warn!(%error, "a disk of the cache cannot be searched");
+                false
+            });
+        }
+        is_complete
+    }
+
+    /// Overwrites all that the disks have of these single URLs, and what is derived from them.
+    /// Returns the number of records.
+    pub async fn erase(&self, urls: &[Urls]) -> io::Result<u64> {
+        let mut erasure = Erasure { urls: urls.to_vec(), ..Erasure::default() };
+        for url in urls {
+            let Some([own, derived]) = self.marks_of(url) else {
+                return Err(io::Error::other("only single URLs can be erased"));
+            };
+            erasure.own.insert(own);
+            erasure.derived.insert(derived);
+        }
+        let erasure = Arc::new(erasure);
         let mut erased = 0;
         for disk in &self.disks {
-            erased += disk.erase(url.clone(), marks).await?;
+            erased += disk.erase(erasure.clone()).await?;
         }
         Ok(erased)
     }

@@ -6,6 +6,7 @@ mod signatures;
 pub(crate) mod signed;
 
 use caching::{CDN_LOOP, Expectation};
+use model::CacheBehavior;
 use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
 use policy::Denied;
@@ -92,17 +93,26 @@ pub(crate) fn country(
     }
 }
 
-/// Checks whether the behavior allows this scheme and method.
+/// Checks whether the request's behaviors allow its scheme and method.
 pub(crate) fn scheme_and_method(request: &ViewerRequest) -> Result<(), Refusal> {
-    let admitted = policy::admit(request.behavior(), request.scheme, &request.method);
-    match admitted {
+    for (other, behavior) in request.others() {
+        match admit(request, behavior) {
+            Err(Denied::Method(_) | Denied::LikeCloudFront) if !other.limits_request() => {}
+            admitted => admitted.map_err(Refusal::Denied)?,
+        }
+    }
+    admit(request, request.behavior()).map_err(Refusal::Denied)
+}
+
+#[inline]
+fn admit(request: &ViewerRequest, behavior: &CacheBehavior) -> Result<(), Denied> {
+    match policy::admit(behavior, request.scheme, &request.method) {
         Ok(()) | Err(Denied::Method(_)) if request.site().cloudfront_statuses => {
             let has_body = request.body.bytes() != Some(0);
-            policy::admit_like_cloudfront(request.behavior(), &request.method, has_body)
+            policy::admit_like_cloudfront(behavior, &request.method, has_body)
         }
         admitted => admitted,
     }
-    .map_err(Refusal::Denied)
 }
 
 /// Redirects to HTTPS if the behavior wants that.

@@ -87,6 +87,7 @@ pub(crate) fn describe(
         websocket: request.websocket,
         interim: request.interim,
         rule_effects: None,
+        other_behaviors: Vec::new(),
         nextjs_url: None,
         dictionary: None,
         consistency: Consistency::Leased,

@@ -3,6 +3,8 @@
 //!
 //! If a function fails, so does the request: it may be what decides who gets the content.
 
+mod guards;
+
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
@@ -26,42 +28,19 @@ use crate::{Edge, headers};
 /// The detail of a response that a function has written itself.
 const GENERATED: &str = "FunctionGeneratedResponse";
 
-/// Runs the function for viewers' requests, which may change `request`. Returns its response, if it
-/// answers itself.
+/// Runs the functions for viewers' requests, which may change `request`: those of its other
+/// behaviors, and then its own. Returns the response, if one answers itself.
 pub(crate) async fn on_request(
     edge: &Arc<Edge>,
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
     let own = request.behavior().request_function().cloned();
-    let earlier = request.viewer_behavior().and_then(|it| it.request_function()).cloned();
-    if let Some(name) = earlier.filter(|name| Some(name) != own.as_ref())
-        && let Some(response) = before_rewrite(edge, name, request, account).await?
-    {
-        return Ok(Some(response));
+    if !request.other_behaviors.is_empty() {
+        return Box::pin(guards::run_all(edge, own, request, account)).await;
     }
     let Some(name) = own else { return Ok(None) };
     run(edge, name, request, account).await
-}
-
-/// Runs the function of the viewer's path on the viewer's URL. It may answer or change headers, but
-/// a rule has chosen where the request goes.
-async fn before_rewrite(
-    edge: &Arc<Edge>,
-    name: DefinitionName,
-    request: &mut ViewerRequest,
-    account: &mut Account,
-) -> Result<Option<Response>, Refusal> {
-    let after = request.resolved.clone();
-    let path = after.viewer_path().unwrap_or(&after.asked.path).clone();
-    let asked = Arc::new(Attributes { path, ..after.asked.as_ref().clone() });
-    request.resolved = Resolved::of(after.distribution.clone(), asked.clone());
-    let result = run(edge, name, request, account).await;
-    if !Arc::ptr_eq(&request.resolved.asked, &asked) {
-        account.note(&after);
-    }
-    request.resolved = after;
-    result
 }
 
 async fn run(
@@ -136,13 +115,18 @@ pub(crate) struct FunctionInput {
 }
 
 impl FunctionInput {
-    /// The function for the response to `request`, if there is one.
+    /// The function for the response to `request`, if there is one. Without one of its own, it gets
+    /// that of another reading of its path.
     pub(crate) fn of(
         edge: &Edge,
         request: &ViewerRequest,
         account: &Account,
     ) -> Option<Box<FunctionInput>> {
-        let name = request.resolved.behavior().functions.as_ref()?.viewer_response.clone()?;
+        let of_other = || {
+            let mut others = request.others().filter(|(other, _)| other.protects_response());
+            others.find_map(|(_, behavior)| behavior.response_function())
+        };
+        let name = request.behavior().response_function().or_else(of_other)?.clone();
         // A viewer may have made up what it says about itself.
         let headers = headers::described(edge, request);
         // A WebSocket has no response that could be changed.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::header::{CACHE_CONTROL, EXPIRES, LOCATION, RANGE, VARY};
-use http::{HeaderValue, StatusCode};
+use http::{HeaderValue, StatusCode, Version};
 use model::behavior::Methods;
 use model::image::{Fit, Format, ImageFailure, Transform};
 use model::{Attributes, Path};
@@ -23,19 +23,49 @@ pub(crate) struct ImagePlan {
     is_nextjs: bool,
 }
 
-/// Replaces Next.js's `/_next/image` by the path that it names.
-pub(crate) fn resolve_source(
+/// The image that a request for Next.js's `/_next/image` names.
+pub(crate) struct Source {
+    pub(crate) resolved: Resolved,
+    /// Path and query, as they stand in `url`.
+    pub(crate) target: String,
+    /// Whether the edge answers the request with that image. Otherwise the origin gets it.
+    pub(crate) is_answered: bool,
+}
+
+/// The source of `request`, if that is for `/_next/image`.
+#[inline]
+pub(crate) fn source(request: &ViewerRequest) -> Result<Option<Box<Source>>, Refusal> {
+    let Resolved { distribution, asked, .. } = &request.resolved;
+    let Some(url) = policy::image::nextjs_url(&asked.path) else { return Ok(None) };
+    let target = url.source.unwrap_or_default();
+    let path = Path::parse(&target).ok().filter(|it| policy::image::nextjs_url(it).is_none());
+    let path = path.filter(|it| !it.as_str().starts_with("/_next/image"));
+    let path = path.ok_or_else(|| bad_request("the parameter url must be the path of an image"))?;
+    let source = Attributes { path: policy::asked(distribution, path), ..Attributes::clone(asked) };
+    let is_answered =
+        url.is_exact && distribution.nextjs_images.unwrap_or_else(|| !may_be_proxied(request));
+    let resolved = Resolved::of(distribution.clone(), Arc::new(source));
+    Ok(Some(Box::new(Source { resolved, target, is_answered })))
+}
+
+/// A proxy in front may guard the source's path, and not `/_next/image`. nginx adds no header unless
+/// it is told to, but uses HTTP/1.0.
+fn may_be_proxied(request: &ViewerRequest) -> bool {
+    request.version < Version::HTTP_11
+        || request.hides_forwarding
+        || request.headers.keys().any(policy::purge::is_forwarding_header)
+}
+
+/// Replaces `/_next/image` by its source.
+pub(crate) fn go_on_with(
+    Source { resolved, target, .. }: Source,
     request: &mut ViewerRequest,
     account: &mut Account,
-) -> Result<Option<ImagePlan>, Refusal> {
-    let Resolved { distribution, asked, .. } = &request.resolved;
-    let Some(target) = policy::image::nextjs_source(&asked.path) else { return Ok(None) };
+) -> Result<ImagePlan, Refusal> {
     if !request.is_cacheable_method() {
         return Err(Refusal::Denied(Denied::Method(Methods::Reading)));
     }
-    let path = Path::parse(&target).ok().filter(|it| !it.as_str().starts_with("/_next/image"));
-    let path = path.ok_or_else(|| bad_request("the parameter url must be the path of an image"))?;
-    let source = Attributes { path: policy::asked(distribution, path), ..Attributes::clone(asked) };
+    let Resolved { distribution, asked, .. } = &request.resolved;
     // A rule may redirect before the step that reads them.
     let parsed = distribution
         .images
@@ -43,7 +73,7 @@ pub(crate) fn resolve_source(
         .and_then(|it| policy::image::parse(it, &asked.path, &request.headers).ok());
     let wanted = parsed.map(|(wanted, _)| wanted).unwrap_or_default();
     request.nextjs_url = Some(asked.path.clone());
-    request.resolved = Resolved::of(distribution.clone(), Arc::new(source));
+    request.resolved = resolved;
     request.sent.target = target;
     // The type of a multipart body does not say what it has.
     request.headers.remove(RANGE);
@@ -53,10 +83,11 @@ pub(crate) fn resolve_source(
         // Logs would not find a token in its encoded form.
         account.note_path(&request.resolved);
     }
-    Ok(Some(ImagePlan { wanted, is_nextjs: true }))
+    Ok(ImagePlan { wanted, is_nextjs: true })
 }
 
-/// Takes the parameters out of the URL. A purge of the viewer's URL still covers its response.
+/// Takes the parameters out of the URL. A purge of the viewer's URL still covers its response, and
+/// so does one of any URL that is rounded to the same size.
 pub(crate) fn take_parameters(
     request: &mut ViewerRequest,
     account: &mut Account,
@@ -86,6 +117,9 @@ pub(crate) fn take_parameters(
     }
     if let Some(transform) = wanted.transform {
         account.explain(|| describe(transform));
+        if let Some(size) = policy::image::size_url(&resolved.kept.path, transform) {
+            *resolved = resolved.with_other_urls([size]);
+        }
     }
     Ok(Some(ImagePlan { wanted, is_nextjs: nextjs_url.is_some() }))
 }

@@ -12,6 +12,7 @@ mod health;
 mod acme;
 mod access_log;
 mod access;
+mod behaviors;
 mod headers;
 mod cloudfront;
 mod rollout;

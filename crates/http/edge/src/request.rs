@@ -12,9 +12,9 @@ use model::{
     CacheBehavior, DefinitionName, Distribution, LogPosition, Moment, Party, Path, RequestHeaders,
     Tier, Viewer,
 };
-use policy::Scheme;
 use policy::rules::headers::SetHeaders;
-use ports::resolved::{Resolved, Target};
+use policy::{OtherBehavior, Relation, Scheme};
+use ports::resolved::Resolved;
 use ports::{
     Body, BodyStream, Channel, Handshake, Interim, ViewerConnection, authenticates_connection,
 };
@@ -34,6 +34,9 @@ pub(crate) enum Kind {
     ErrorPage,
     /// The next segment of a video.
     Prefetch,
+    /// The image that a viewer's `/_next/image` names, if the origin answers that URL. It only meets
+    /// the guards.
+    ImageSource,
 }
 
 /// What steps may wait for. The caller decides which of it they do.
@@ -84,6 +87,8 @@ pub(crate) struct ViewerRequest {
     pub(crate) expectation: Expectation,
     /// The URL in canonical form, after the rewrites so far.
     pub(crate) resolved: Resolved,
+    /// The behaviors besides that of `resolved` whose guards hold for it.
+    pub(crate) other_behaviors: Vec<OtherBehavior>,
     /// The viewer's `/_next/image`, if `resolved` is the source that it names.
     pub(crate) nextjs_url: Option<Path>,
     /// End-to-end headers.
@@ -121,8 +126,6 @@ pub(crate) struct RuleEffects {
     pub(crate) variables: Option<Arc<Variables>>,
     /// The index of the rule that has chosen its origin.
     pub(crate) origin: Option<usize>,
-    /// The behavior of the viewer's path, if a rewrite has led to another one.
-    pub(crate) viewer_behavior: Option<Target>,
     /// Whether it was authenticated for content that is not shared.
     pub(crate) has_credentials: bool,
     /// Whether it is refused beyond the origin's budget.
@@ -159,6 +162,7 @@ impl ViewerRequest {
             websocket: None,
             interim: None,
             rule_effects: None,
+            other_behaviors: Vec::new(),
             nextjs_url: None,
             dictionary: None,
             consistency: Consistency::Leased,
@@ -173,25 +177,42 @@ impl ViewerRequest {
         self.resolved.behavior()
     }
 
-    /// The behavior of the viewer's path, if a rewrite has led to another one.
+    /// Its other behaviors, each with its settings.
     #[inline]
-    pub(crate) fn viewer_behavior(&self) -> Option<&CacheBehavior> {
-        Some(self.rule_effects.as_ref()?.viewer_behavior.as_ref()?.behavior())
+    pub(crate) fn others(&self) -> impl Iterator<Item = (&OtherBehavior, &CacheBehavior)> {
+        self.other_behaviors.iter().map(|other| (other, self.site().behavior_at(other.place)))
     }
 
-    /// The largest body that both the viewer's path and the new one allow.
+    /// The path of `other`, with the query that the viewer has sent for it.
+    pub(crate) fn url_of(&self, other: &OtherBehavior) -> Path {
+        let earlier =
+            self.resolved.viewer_path().filter(|_| other.relation == Relation::BeforeRewrite);
+        other.path.with_query(earlier.unwrap_or(&self.resolved.asked.path).query())
+    }
+
+    /// The behaviors whose limits for methods and bodies hold, its own last.
+    #[inline]
+    fn limiting_behaviors(&self) -> impl Iterator<Item = &CacheBehavior> {
+        let others = self.others().filter(|(other, _)| other.limits_request());
+        others.map(|(_, behavior)| behavior).chain([self.behavior()])
+    }
+
+    /// The largest body that all its behaviors allow.
     #[inline]
     pub(crate) fn body_bytes_max(&self) -> u64 {
-        let of = |behavior: &CacheBehavior| behavior.origin_request_policy.body_bytes_max;
-        of(self.behavior()).min(self.viewer_behavior().map_or(u64::MAX, of))
+        let limits = self.limiting_behaviors().map(|it| it.origin_request_policy.body_bytes_max);
+        limits.fold(u64::MAX, u64::min)
     }
 
-    /// The field-level encryptions of the viewer's path and of the new one, each once.
+    /// The field-level encryptions of its behaviors, each once.
     #[inline]
-    pub(crate) fn encryptions(&self) -> [Option<&DefinitionName>; 2] {
-        let own = self.behavior().field_level_encryption.as_ref();
-        let earlier = self.viewer_behavior().and_then(|it| it.field_level_encryption.as_ref());
-        [earlier.filter(|name| Some(*name) != own), own]
+    pub(crate) fn encryptions(&self) -> Vec<&DefinitionName> {
+        let mut names = Vec::new();
+        for name in self.limiting_behaviors().flat_map(|it| &it.field_level_encryption) {
+            names.retain(|earlier| *earlier != name);
+            names.push(name);
+        }
+        names
     }
 
     /// The client that a fetch is counted for.

@@ -24,7 +24,7 @@ use ports::resolved::Resolved;
 use serve::{Counting, MissLimits, Refusal, RuleAnswer, World, limits};
 
 use crate::request::{Kind, RuleEffects, ViewerRequest};
-use crate::{Edge, access};
+use crate::{Edge, access, behaviors};
 
 pub(crate) use key_sets::KeySets;
 pub use key_sets::key_errors;
@@ -47,10 +47,16 @@ pub(crate) fn find(edge: &Edge, request: &ViewerRequest, account: &mut Account) 
     let view = Request { variables: variables.as_deref(), ..request_of(request, viewer) };
     let state = edge.world.ledger.state();
     let lookups = Lookups::of(edge, &state);
-    let matches = match &request.nextjs_url {
+    let mut matches = match &request.nextjs_url {
         Some(url) => view.matches_through(url, &lookups),
         None => view.matches(&lookups),
     };
+    if request.kind == Kind::ImageSource
+        && let Some(met) = &account.rules
+    {
+        // The viewer's own URL has been counted already.
+        matches.retain(|it| site.rules[it.index].rate_limit.is_none() || !met.has(it.index));
+    }
     // These remove headers and cookies from every request.
     let is_for_all = |rule: &Rule| rule.challenge || rule.auth().is_some();
     let has_work = !matches.is_empty()
@@ -235,17 +241,7 @@ impl Rules {
         }
         (effects.is_unknown, effects.miss_limits) = (self.is_unknown, self.miss_limits.clone());
         if let Some(resolved) = rewritten {
-            // What protects the viewer's path holds too. `lint/src/rewrites.rs` has all keys.
-            let before = request.resolved.target();
-            if before.place != resolved.target().place {
-                if !self.is_preflight {
-                    access::scheme_and_method(request)?;
-                }
-                effects.bypasses_cache |= request.behavior().cache_policy.is_disabled()
-                    || request.resolved.bypass(&request.headers).is_some();
-                effects.viewer_behavior = Some(before);
-            }
-            request.resolved = resolved;
+            behaviors::rewrite(request, resolved, account);
             account.target = Some(request.resolved.target());
         }
         request::remove_token_parameters(&effects.applied, &mut request.resolved);

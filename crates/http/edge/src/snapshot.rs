@@ -17,6 +17,8 @@ use crate::request::{SentUrl, ViewerRequest};
 /// A request after its rules.
 pub(crate) struct Snapshot {
     pub(crate) resolved: Resolved,
+    /// The indexes of the other behaviors whose security headers the response gets too.
+    pub(crate) protecting: Vec<Option<usize>>,
     pub(crate) method: Method,
     pub(crate) scheme: Scheme,
     pub(crate) port: Option<u16>,
@@ -66,6 +68,7 @@ impl Snapshot {
         };
         Snapshot {
             resolved: request.resolved.clone(),
+            protecting: protecting(request),
             method: request.method.clone(),
             scheme: request.scheme,
             port: request.port,
@@ -100,6 +103,14 @@ impl Snapshot {
         );
         self.error_page(refusal.status()).filter(|_| has_page)
     }
+}
+
+#[inline]
+fn protecting(request: &ViewerRequest) -> Vec<Option<usize>> {
+    if request.other_behaviors.is_empty() {
+        return Vec::new();
+    }
+    request.other_behaviors.iter().filter(|it| it.protects_response()).map(|it| it.place).collect()
 }
 
 /// Whether `request` may get an error page or a fallback page that needs credentials.

@@ -1,6 +1,7 @@
 //! The one list of steps that decides what becomes of a request.
 
 mod actions;
+mod image_guards;
 mod page_credentials;
 
 use std::ops::ControlFlow;
@@ -11,11 +12,15 @@ use ports::Account;
 
 use crate::Edge;
 use crate::decision::Decision;
-use crate::image::ImagePlan;
-use crate::request::Kind::{self, ErrorPage, Fragment, Own, Prefetch, Viewer};
+use crate::image::{ImagePlan, Source};
+use crate::request::Kind::{self, ErrorPage, Fragment, ImageSource, Own, Prefetch, Viewer};
 use crate::request::ViewerRequest;
 use crate::rules::{Found, Rules};
 use crate::snapshot::Snapshot;
+
+/// The kinds that meet the guards of their path.
+const GUARDED: &[Kind] = &[Viewer, Own, Fragment, ImageSource];
+const GUARDED_AND_PAGES: &[Kind] = &[Viewer, Own, Fragment, ErrorPage, ImageSource];
 
 /// The steps in their order, each with the kinds of requests for which it runs. The first one that
 /// decides is the last. They are calls and not a table, so that the compiler can inline them.
@@ -29,16 +34,19 @@ fn list(steps: &mut impl Steps) -> Stop {
     steps.pure("limits", &[Viewer, Own, Fragment], actions::limits)?;
     steps.pure("purge", &[Viewer], actions::purge)?;
     steps.pure("image-source", &[Viewer, Own], actions::image_source)?;
-    steps.io("rule", &[Viewer, Own, Fragment], actions::meets_rules, actions::rules)?;
+    steps.pure("behaviors", GUARDED, actions::behaviors)?;
+    steps.io("rule", GUARDED, actions::meets_rules, actions::rules)?;
     steps.pure("snapshot", &[Viewer, Own], actions::snapshot)?;
     steps.io("page-credentials", &[ErrorPage], |_| true, page_credentials::check)?;
     steps.pure("country", &[Viewer, Own, Fragment], actions::country)?;
     steps.pure("preflight", &[Viewer], actions::preflight)?;
-    steps.pure("method", &[Viewer, Own, Fragment], actions::method)?;
-    steps.pure("signature", &[Viewer, Own, Fragment], actions::signature)?;
-    steps.pure("fixed-response", &[Viewer, Own, Fragment, ErrorPage], actions::fixed_response)?;
-    steps.pure("headers", &[Viewer, Own, Fragment, ErrorPage], actions::headers)?;
-    steps.io("function", &[Viewer, Own, Fragment], actions::has_function, actions::function)?;
+    steps.pure("method", GUARDED, actions::method)?;
+    steps.io("image-guards", &[Viewer, Own], actions::has_image_source, image_guards::check)?;
+    steps.pure("signature", GUARDED, actions::signature)?;
+    steps.pure("fixed-response", GUARDED_AND_PAGES, actions::fixed_response)?;
+    steps.pure("headers", GUARDED_AND_PAGES, actions::headers)?;
+    steps.io("function", GUARDED, actions::has_function, actions::function)?;
+    steps.pure("admitted", &[ImageSource], actions::admitted)?;
     steps.pure("origin", &[Viewer, Own, Fragment], actions::origin)?;
     steps.pure("pool", &[Viewer, Own, Fragment], actions::pool)?;
     steps.pure("dictionary", &[Viewer, Own, Fragment], actions::dictionary)?;
@@ -48,6 +56,7 @@ fn list(steps: &mut impl Steps) -> Stop {
     steps.pure("bypass", &[Viewer, Own, Fragment, Prefetch], actions::bypass)?;
     steps.pure("cache-policy", &[Viewer, Own, Fragment, Prefetch], actions::cache_policy)?;
     steps.pure("image", &[Viewer, Own], actions::image)?;
+    steps.pure("other-urls", &[Viewer, Own, Fragment], actions::other_urls)?;
     steps.io(
         "confirm",
         &[Viewer, Own, Fragment, ErrorPage],
@@ -79,6 +88,8 @@ pub(crate) struct Progress {
     /// The rules that the request has met, which also change its response.
     pub(crate) rules: Option<Box<Rules>>,
     pub(crate) image: Option<ImagePlan>,
+    /// The image that its `/_next/image` names, if the origin answers that.
+    image_source: Option<Box<Source>>,
     /// Without one, the response takes no further steps.
     pub(crate) snapshot: Option<Snapshot>,
 }
@@ -119,6 +130,9 @@ impl<'a> Context<'a> {
     }
 
     fn explained(&mut self, decision: Decision) -> Decision {
+        if self.request.kind == ImageSource {
+            return decision;
+        }
         let detail = self.account.detail;
         self.account.begin_step("decision");
         self.account.explain(|| decision.describe(detail));
@@ -195,7 +209,8 @@ mod tests {
     }
 
     fn row(name: &str, kinds: &[Kind]) -> String {
-        let all = [Viewer, Own, Fragment, ErrorPage, Prefetch].into_iter().zip("VOFEP".chars());
+        let all = [Viewer, Own, Fragment, ErrorPage, Prefetch, ImageSource];
+        let all = all.into_iter().zip("VOFEPS".chars());
         let letters = all.filter(|(kind, _)| kinds.contains(kind)).map(|(_, letter)| letter);
         format!("| `{name}` {}", String::from_iter(letters))
     }

@@ -7,8 +7,7 @@ mod resource;
 
 use model::{CacheBehavior, Country, Distribution, Path, RestrictionType};
 
-use crate::behavior::place;
-use crate::readings::{self, Readings};
+use crate::behavior::{other_behaviors, place};
 
 pub(crate) use signature::is_signed_cookie;
 pub use signature::{Claim, Shown, SignatureHash, encode, hide_cookies, unsigned};
@@ -67,25 +66,10 @@ pub fn guards<'a, 'b>(
     if !distribution.has_restricted_behavior() {
         return guards;
     }
-    let all = || distribution.cache_behaviors.iter().chain([&distribution.default_cache_behavior]);
     for path in paths {
-        let resource = crate::url::resource(distribution, path);
-        guards.push(distribution.behavior_at(place(distribution, &resource)));
-        let readings = Readings::of(distribution, &resource);
-        if readings.is_ambiguous() {
-            guards.extend(all());
-        }
-        for reading in readings.iter() {
-            for behavior in all() {
-                let pattern = behavior.path_pattern.as_ref();
-                if pattern.is_none_or(|it| readings::covers_loosely(it, reading)) {
-                    guards.push(behavior);
-                }
-                if pattern.is_none_or(|it| readings::covers(it, reading)) {
-                    break;
-                }
-            }
-        }
+        let own = place(distribution, &crate::url::resource(distribution, path));
+        let others = other_behaviors(distribution, path, own).into_iter().map(|it| it.place);
+        guards.extend(others.chain([own]).map(|place| distribution.behavior_at(place)));
     }
     guards.retain(|behavior| !behavior.trusted_key_groups.is_empty());
     guards

@@ -1,11 +1,15 @@
 //! Which behavior covers a path: the first whose pattern matches, else the default one.
 //!
-//! Patterns are compared with the canonical path, without its query, so that no other spelling of a
-//! URL can bypass a behavior.
+//! Patterns are compared with the canonical path, without its query. `others` finds the behaviors
+//! of its other readings, so that no spelling gets past their guards.
+
+mod others;
 
 use model::behavior::PathPattern;
 use model::origin::Plus;
 use model::{CacheBehavior, Distribution, Path, Wildcard};
+
+pub use others::{OtherBehavior, Relation, is_same_page, other_behaviors};
 
 /// The index of the behavior that covers `path`; none for the default one (see
 /// [`Distribution::behavior_at`]).

@@ -44,6 +44,14 @@ pub fn dress(policy: &ResponseHeadersPolicy, dressing: &Dressing<'_>, headers: &
     }
 }
 
+/// Applies only what protects a response: the removals, and the security headers.
+pub fn protect(policy: &ResponseHeadersPolicy, headers: &mut HeaderMap) {
+    for name in &policy.remove_headers {
+        headers.remove(name.as_header());
+    }
+    secure(&policy.security_headers, headers);
+}
+
 /// A field to set; without a value nothing is changed.
 struct Setting {
     name: HeaderName,

@@ -1,16 +1,18 @@
 //! Which requests want another size or format of an image, and which responses can give one.
 
+mod nextjs;
 mod parameters;
 
 use http::HeaderMap;
 use http::header::{ACCEPT, CONTENT_DISPOSITION, CONTENT_TYPE, RANGE};
 use model::image::{Fit, Format, Transform};
 use model::images::ImageSettings;
-use model::{Host, Path, percent, url};
+use model::{Host, Path};
 
 use crate::encoding::weight_of;
 use crate::{accept, behavior};
 
+pub use nextjs::{NextjsUrl, nextjs_url, with_source};
 pub use parameters::BadParameter;
 use parameters::Parameters;
 
@@ -92,15 +94,27 @@ pub fn redirected(
     )
 }
 
-/// The target in the `url` of Next.js's `/_next/image`, if that is a path of the same site.
-pub fn nextjs_source(path: &Path) -> Option<String> {
-    let query = path
-        .query()
-        .filter(|_| matches!(path.without_query(), "/_next/image" | "/_next/image/"))?;
-    let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
-    let (_, value) = pairs.find(|(name, _)| percent::decode(name.as_bytes()) == b"url")?;
-    let target = url::escape(&percent::decode(value.replace('+', " ").as_bytes()), b" ");
-    (target.starts_with('/') && !target.starts_with("//")).then_some(target)
+/// The URL by which purges know the size of `original` that `transform` gives, in any quality and
+/// format. All requests that are rounded to that size have the same.
+pub fn size_url(original: &Path, transform: Transform) -> Option<Path> {
+    let Transform { width, height, fit, .. } = transform;
+    let fit = match fit {
+        Fit::Contain => "",
+        Fit::Cover => "&fit=crop",
+        Fit::Original => return None,
+    };
+    let separator = if original.query().is_some() { '&' } else { '?' };
+    Path::parse(&format!("{original}{separator}w={width}&h={height}{fit}")).ok()
+}
+
+/// The original of which `url` is a size, and the rounded transform.
+pub(crate) fn original_of(settings: &ImageSettings, url: &Path) -> Option<(Path, Transform)> {
+    let source = nextjs_url(url).and_then(|it| Path::parse(it.source.as_deref()?).ok());
+    if source.is_none() && !is_image(settings, url) {
+        return None;
+    }
+    let (wanted, rest) = parse(settings, url, &HeaderMap::new()).ok()?;
+    Some((source.unwrap_or(rest), wanted.transform?))
 }
 
 /// Whether the body of a `response` may be a JPEG, PNG or WebP. Buckets often name no type.
@@ -205,15 +219,6 @@ mod tests {
             let name = query.split('=').next().unwrap();
             let error = parsed(query, "*/*").unwrap_err().to_string();
             assert!(error.starts_with(&format!("the parameter {name} ")), "{query}: {error}");
-        }
-    }
-
-    #[test]
-    fn nextjs_source_is_a_path_of_the_same_site() {
-        let source = |query| nextjs_source(&Path::parse(&format!("/_next/image?{query}")).unwrap());
-        assert_eq!(source("w=64&url=%2Fa+%C3%A4.jpg%3Fv%3D1").unwrap(), "/a%20%C3%A4.jpg?v=1");
-        for query in ["url=https%3A%2F%2Fa.example%2Fa.jpg", "url=%2F%2Fa.example", "w=64"] {
-            assert_eq!(source(query), None);
         }
     }
 }

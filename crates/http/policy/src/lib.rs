@@ -49,7 +49,7 @@ mod testing;
 
 pub use access::{NoAccess, guards, is_blocked};
 pub use behalf::{Role, SharedRequest, brings_only_content};
-pub use behavior::{matches, place};
+pub use behavior::{OtherBehavior, Relation, is_same_page, matches, other_behaviors, place};
 pub use cors::Asked;
 pub use country::{CountryConflict, CountryRow, CountryTable};
 pub use derived::derive;
@@ -59,7 +59,7 @@ pub use forward::{
     Behalf, beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers,
     forwarded_target, forwarded_within, withhold_cookies,
 };
-pub use headers::{Dressing, dress};
+pub use headers::{Dressing, dress, protect};
 pub use ignored_cookies::ignore as ignore_cookies;
 pub use key::{is_by_url_alone, kept_path, key, parts, salted};
 pub use proxies::{Arrival, arrival, came_with_tls, drop_url_overrides, tell_arrival};

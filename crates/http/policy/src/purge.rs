@@ -283,7 +283,8 @@ impl Request<'_> {
             let start = host.as_ref().map(|host| format!("http://{host}")).unwrap_or_default();
             let scope = Scope::parse(&format!("{start}{path}"))?;
             let implied = crate::rules::purges::implied(Some(self.distribution), &scope);
-            scopes.extend([scope].into_iter().chain(implied));
+            scopes.push(crate::rules::purges::widened(Some(self.distribution), scope));
+            scopes.extend(implied);
         }
         Ok(scopes)
     }

@@ -5,9 +5,14 @@
 //! segments, each in its own way and order. If a path hides a `..` behind more than one of these,
 //! the possible results are not listed: it may be any path.
 
+use std::cell::OnceCell;
+
 use model::behavior::PathPattern;
 use model::origin::Plus;
 use model::{CacheBehavior, Distribution, Path, Wildcard, percent};
+
+/// The file that most servers send for a directory.
+pub const INDEX_FILE: &str = "index.html";
 
 /// A canonical path, and the decoded paths that it may stand for.
 #[derive(Debug)]
@@ -22,16 +27,29 @@ pub struct Readings<'a> {
     /// Other names of the same content, which only count for refusing: its index file, and in a
     /// bucket the spellings with `+` for a space.
     aliases: Vec<Vec<u8>>,
+    /// Set if the origin gets the path as it is, and so chooses the index file of a directory.
+    unresolved_in: Option<&'a Distribution>,
+    index_files: OnceCell<Vec<IndexFile>>,
+}
+
+/// A file that an origin may send for a directory.
+#[derive(Debug)]
+pub(crate) struct IndexFile {
+    /// Its decoded path.
+    pub(crate) path: Vec<u8>,
+    directory_bytes: usize,
 }
 
 impl<'a> Readings<'a> {
     /// The readings of `path` under the settings of `distribution`.
-    pub fn of(distribution: &Distribution, path: &'a Path) -> Readings<'a> {
+    pub fn of(distribution: &'a Distribution, path: &'a Path) -> Readings<'a> {
         let mut readings = Readings::of_path(path);
+        readings.unresolved_in = Some(distribution);
         if readings.canonical.ends_with('/') {
             let resource = crate::url::resource(distribution, path);
             if resource != *path {
                 readings.aliases = decoded(resource.without_query());
+                readings.unresolved_in = None;
             }
         }
         if !readings.is_plain && distribution.origins.iter().any(|it| it.plus() == Plus::Space) {
@@ -55,6 +73,8 @@ impl<'a> Readings<'a> {
             is_ambiguous: plain.is_none() && is_ambiguous(canonical),
             decoded: if plain.is_some() { Vec::new() } else { decoded(canonical) },
             aliases: Vec::new(),
+            unresolved_in: None,
+            index_files: OnceCell::new(),
         }
     }
 
@@ -91,12 +111,76 @@ impl<'a> Readings<'a> {
     pub(crate) fn all_others(&self, matches: impl Fn(&[u8]) -> bool) -> bool {
         !self.is_ambiguous && self.decoded.iter().all(|path| matches(path))
     }
+
+    /// Whether the origin may read it as a directory, and send an index file.
+    #[inline]
+    pub(crate) fn is_directory(&self) -> bool {
+        self.unresolved_in.is_some() && self.iter().any(|path| path.ends_with(b"/"))
+    }
+
+    /// Those files. The origin may have none, so they only count for refusing.
+    pub(crate) fn index_files(&self) -> &[IndexFile] {
+        self.index_files.get_or_init(|| {
+            let Some(site) = self.unresolved_in else { return Vec::new() };
+            let own = site.index_file.as_ref().map(|it| &it.path().as_str()[1..]);
+            let names = [Some(INDEX_FILE), own.filter(|name| *name != INDEX_FILE)];
+            let mut files = Vec::new();
+            for directory in self.iter().filter(|path| path.ends_with(b"/")) {
+                files.extend(names.iter().flatten().map(|name| IndexFile {
+                    path: [directory, &percent::decode(name.as_bytes())].concat(),
+                    directory_bytes: directory.len(),
+                }));
+            }
+            files
+        })
+    }
 }
 
-/// Whether `pattern` covers a decoded `path`. A pattern can only write a space as `+`.
+impl IndexFile {
+    pub(crate) fn directory(&self) -> &[u8] {
+        &self.path[..self.directory_bytes]
+    }
+}
+
+/// Whether a pattern that `matches` the index `file` is about a kind of file or the home page, as
+/// `/blog/*.html` and `/index.html` are. If such a pattern refuses everybody, the operator wants
+/// viewers to use the URLs of directories, and does not want to close them.
+pub(crate) fn is_for_any_index(file: &[u8], matches: impl Fn(&[u8]) -> bool) -> bool {
+    let directory = &file[..file.iter().rposition(|byte| *byte == b'/').unwrap_or(0)];
+    let beside = |name: &[u8]| matches(&[directory, name].concat());
+    matches(b"/index.html") || matches(b"/\0/index.html") || beside(b"/\0.html")
+}
+
+/// The usual spellings of what an origin may read in `path`, with its query. Empty unless servers
+/// disagree about its segments.
+#[inline]
+pub fn usual_spellings(path: &Path) -> Vec<Path> {
+    if plain(path.as_str()).is_some() {
+        return Vec::new();
+    }
+    let canonical = path.without_query();
+    if !["//", "%2F", "%5C", "\\", "%3B", ";"].iter().any(|it| canonical.contains(it)) {
+        return Vec::new();
+    }
+    let spellings = decoded(canonical).into_iter().filter_map(|it| encoded(&it));
+    spellings.map(|it| it.with_query(path.query())).filter(|it| it != path).collect()
+}
+
+/// A decoded path as a client would send it; `None` if that is too long.
+pub(crate) fn encoded(decoded: &[u8]) -> Option<Path> {
+    let is_kept = |byte: u8| byte.is_ascii_graphic() && !b"%?#".contains(&byte);
+    Path::parse(&percent::encode(decoded, is_kept)).ok()
+}
+
+/// Whether `pattern` covers a decoded `path`. A pattern can only write a space as `+`, or as `?20`.
 pub(crate) fn covers(pattern: &PathPattern, path: &[u8]) -> bool {
-    let (pattern, path) = without_leading_slashes(pattern, path);
-    Wildcard::StarAndQuestionMark.matches(pattern, replaced(path, b' ', b'+'))
+    let (relative_pattern, relative) = without_leading_slashes(pattern, path);
+    Wildcard::StarAndQuestionMark.matches(relative_pattern, replaced(relative, b' ', b'+'))
+        || relative_pattern.contains(&b'?')
+            && encoded(path).is_some_and(|it| {
+                let (_, relative) = without_leading_slashes(pattern, it.as_str().as_bytes());
+                Wildcard::StarAndQuestionMark.matches(relative_pattern, relative)
+            })
 }
 
 /// The same for an origin that ignores case and a final slash. `/a/*` does not cover `/a`, which
@@ -158,7 +242,8 @@ pub fn local(path: &str) -> String {
 }
 
 /// The path of `target`, if every server reads it as it is.
-fn plain(target: &str) -> Option<&str> {
+#[inline]
+pub(crate) fn plain(target: &str) -> Option<&str> {
     let mut rest = target.as_bytes();
     loop {
         match rest {
@@ -172,6 +257,13 @@ fn plain(target: &str) -> Option<&str> {
 /// All decoded readings, with merged slashes. Dot segments are removed before or after merging, or
 /// not at all.
 pub(crate) fn decoded(path: &str) -> Vec<Vec<u8>> {
+    let mut whole = percent::decode(path.as_bytes());
+    let has_dot_segment = whole.windows(2).any(|pair| pair == b"/.");
+    if !has_dot_segment && !whole.iter().any(|byte| matches!(byte, b';' | b'\\')) {
+        // Most paths with an escape have only this reading.
+        whole.dedup_by(|byte, before| *byte == b'/' && *before == b'/');
+        return vec![whole];
+    }
     let readings = |list: &Vec<&[u8]>| {
         let merged: Vec<_> = list.iter().copied().filter(|segment| !segment.is_empty()).collect();
         let is_directory = matches!(list.last(), Some(&(b"" | b"." | b"..")));

@@ -24,6 +24,7 @@ use crate::view::{
     Answer, InvalidationRequest, Invalidations, Listed, Plan, Receipt, Removed, Summary, WaitQuery,
 };
 use expansion::Expansion;
+pub(crate) use expansion::{expand, versions};
 
 /// The number of purges listed by default.
 const LISTED: usize = 100;
@@ -44,7 +45,8 @@ impl Session {
         let level_max = furthest(known.map(AsRef::as_ref));
         let options = WriteOptions::of_purge(query, level_max)?;
         let summary = Summary::of(&purge);
-        let expansion = Expansion::of(purge, known.map(AsRef::as_ref));
+        let versions = versions(&state, &purge.distribution);
+        let expansion = Expansion::of(purge, &versions);
         if plan {
             known.ok_or(Refusal::NoSuchDistribution(expansion.main.distribution.clone()))?;
             let found = self.search(&expansion, PlanPurge).await;
@@ -68,11 +70,11 @@ impl Session {
     ) -> Result<Level, Error> {
         let state = self.state();
         state.authorize(&self.token, &Command::Invalidate(purge.clone()))?;
-        let known = state.distribution(&purge.distribution).map(AsRef::as_ref);
+        let versions = versions(&state, &purge.distribution);
         let options =
             WriteOptions::of(WaitQuery { wait: Some(Level::Fenced), ..Default::default() })?;
         let command = |purge| Command::CreateInvalidation { purge, batch };
-        Ok(self.submit_purge(&Expansion::of(purge, known), options, command).await?.level)
+        Ok(self.submit_purge(&Expansion::of(purge, &versions), options, command).await?.level)
     }
 
     /// The last purges, newest first.
@@ -130,9 +132,16 @@ impl Session {
         expansion: &Expansion,
         query: impl Fn(Invalidation) -> Q,
     ) -> Responses<Found> {
-        let mut total = self.nodes.ask_all(&query(expansion.main.clone())).await;
+        let state = self.state();
+        let site = state.distribution(&expansion.main.distribution).map(AsRef::as_ref);
+        let has_older_nodes = follow::needs_older_purges(&state, &self.members.peers());
+        let query = |purge: &Invalidation| match has_older_nodes {
+            true => query(policy::rules::purges::before_protocol_7(site, purge)),
+            false => query(purge.clone()),
+        };
+        let mut total = self.nodes.ask_all(&query(&expansion.main)).await;
         for entry in &expansion.overflow {
-            let mut responses = self.nodes.ask_all(&query(entry.clone())).await;
+            let mut responses = self.nodes.ask_all(&query(entry)).await;
             for (node, sum) in &mut total {
                 let Ok(sum) = sum else { continue };
                 let found = responses.remove(node).and_then(Result::ok).unwrap_or_default();
@@ -190,9 +199,12 @@ pub(crate) fn of_changes(
     let changed = changes.iter().map(Change::key).collect();
     let sites = state.users_of(&changed).filter(|site| !deleted.contains(&site.key()));
     let purge = |site: &Distribution| {
-        let implied = scopes.iter().flat_map(|it| policy::rules::purges::implied(Some(site), it));
-        let implied: BTreeSet<_> = implied.filter(|scope| !scopes.contains(scope)).collect_tree();
-        let scopes = scopes.iter().cloned().chain(implied).collect();
+        let written = changes.iter().filter_map(|it| it.document()?.as_distribution());
+        let written = written.filter(|it| it.name == site.name).map(AsRef::as_ref);
+        let versions: Vec<_> = [site].into_iter().chain(written).collect();
+        let mut scopes = scopes.clone();
+        let implied = expand(&mut scopes, &versions);
+        scopes.extend(implied);
         Invalidation { distribution: site.name.clone(), scopes, effect: Effect::Hard }
     };
     let purges: Vec<_> = sites.filter_map(|site| Some(purge(site.as_distribution()?))).collect();

@@ -5,6 +5,7 @@ mod status;
 mod certificates;
 mod cache_size;
 mod caches;
+mod erase;
 mod origins;
 mod traffic;
 mod timeline;

@@ -148,6 +148,8 @@ impl Session {
         let purged = batch.purges.iter().map(|purge| purge.distribution.clone()).collect();
         let mut result = ResourcesReceipt { purged, ..ResourcesReceipt::default() };
         for (path, change) in paths.iter().zip(&mut batch.changes) {
+            let left_out = self.leave_out_new_keys(change);
+            result.warnings.extend(left_out.map(|warning| format!("{path}{warning}")));
             let warnings = prepare(&state, change).map_err(|error| within(path, error))?;
             result.warnings.extend(warnings.iter().map(|warning| format!("{path}{warning}")));
             let site = change.document().and_then(Document::as_distribution).into_iter();
@@ -173,6 +175,19 @@ impl Session {
             result.receipt = Some(self.commit(batch, options).await?);
         }
         Ok(result)
+    }
+
+    /// Removes from a site what presets have added since the release of an older member.
+    fn leave_out_new_keys(&self, change: &mut Change) -> Option<&'static str> {
+        let Change::Put { document: Document::Distribution(site), .. } = change else {
+            return None;
+        };
+        let is_older = |peer: &follow::Peer| {
+            peer.protocol.is_some_and(|protocol| protocol < model::protocol::IMAGE_URLS_PROTOCOL)
+        };
+        let is_needed =
+            site.nextjs_images == Some(true) && self.members.peers().iter().any(is_older);
+        is_needed.then(|| std::sync::Arc::make_mut(site).remove_nextjs_images())?
     }
 
     /// Submits changes that need no preparation.

@@ -46,6 +46,7 @@ impl Changed {
                 }
                 Scope::Tag(tag) => changed.tags.push(tag.mark(secret)),
                 Scope::Host(_)
+                | Scope::Path { .. }
                 | Scope::Prefix { .. }
                 | Scope::Glob { .. }
                 | Scope::All

@@ -145,6 +145,9 @@ impl<P: Copy + Ord + Default> Purged<P> {
             Scope::Url { host, path } => {
                 self.urls.insert(names::url(secret, host.as_ref(), path.as_str()), position);
             }
+            Scope::Path { host, path } => {
+                self.urls.insert(names::any_query(secret, host.as_ref(), path), position);
+            }
             Scope::Prefix { host, directory } => {
                 self.purge_directory(secret, host.as_ref(), directory, position);
             }
@@ -216,7 +219,7 @@ impl<P: Copy + Ord + Default> Purged<P> {
         as_of < self.newest && as_of < self.last_purge_of(names)
     }
 
-    /// When the last purge was that covers a copy with these names. Costs 2 × (1 + depths with
+    /// When the last purge was that covers a copy with these names. Costs 2 × (2 + depths with
     /// purged directories) + tags look-ups, and [`GLOBS_MAX`] pattern matches at most.
     pub fn last_purge_of(&self, names: &Names<'_>) -> P {
         let globs = self.globs.iter().filter(|pattern| pattern.matches(names));

@@ -95,6 +95,9 @@ pub struct State {
     table: Table,
     /// Whether the log has had a batch or an actor, which came with protocol 4.
     has_batches: bool,
+    /// Whether a purge has covered a path with every query. Nodes before protocol 7 would ignore its
+    /// record, so this keeps them from reading the snapshot.
+    has_path_purges: bool,
     /// Whether the log has had a [`Command::Owners`], which came with protocol 5.
     has_owners: bool,
     staged: OrdMap<CommandId, Staged>,

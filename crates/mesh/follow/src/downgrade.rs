@@ -1,19 +1,21 @@
 //! Downgrade: a node stops at a command that it cannot read, so a batch enters the log as a released
 //! command, and no command has its actor, until every member is known to read both. Owners are not
-//! recorded until every member is known to record them.
+//! recorded until every member is known to record them. Purges of images get scopes that all members
+//! apply, and a command with any other [`Requirement`] that a member does not meet is refused.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use control::rollouts::Step;
-use control::shields::SHIELDS_PROTOCOL;
 use control::{
     Actor, Batch, Change, Command, CommandId, DowngradeError, Envelope, Fingerprint, State,
 };
-use model::Moment;
-use model::origin::ShieldChoice;
+use model::protocol::{IMAGE_URLS_PROTOCOL, Requirement};
 use model::resource::Document;
+use model::{Invalidation, Moment, Scope};
+use policy::rules::purges::before_protocol_7;
 
 use crate::Follow;
 use crate::encoding::encode_envelope;
@@ -77,6 +79,12 @@ fn encode_for(
     (id, actor): (CommandId, Option<&Actor>),
     command: &Command,
 ) -> Result<Bytes, SubmitError> {
+    let older = with_older_purges(state, command).filter(|_| match state.outcome(&id) {
+        // A retry must have the bytes of the first attempt.
+        Some(first) => Fingerprint::of(&encode_envelope(id, actor, command)) != first.fingerprint,
+        None => needs_older_purges(state, &members()),
+    });
+    let command = older.as_ref().unwrap_or(command);
     let current = || encode_envelope(id, actor, command);
     let plain = |command: &Command| encode_envelope(id, None, command);
     let released = || match command {
@@ -106,15 +114,18 @@ fn encode_for(
     {
         return Err(unsupported(OWNERS_PROTOCOL, "a backup with owners", member));
     }
-    if let Some(key) = key_of_protocol_5(command)
-        && let Some(member) = members().iter().find(|it| it.protocol.is_some_and(|it| it < 5))
-    {
-        return Err(unsupported(5, &format!("the key {key}"), member.name.as_str()));
-    }
-    if let Some(setting) = documents(command).find_map(setting_of_protocol_6)
-        && let Some(member) = behind(&members(), SHIELDS_PROTOCOL)
-    {
-        return Err(unsupported(SHIELDS_PROTOCOL, setting, member));
+    for Requirement { protocol, setting } in requirements(state, command) {
+        let members = members();
+        // Release 0.4 wrote its settings unless a member was known to be older.
+        let known: Vec<_> = members.iter().filter(|it| it.protocol.is_some()).cloned().collect();
+        let member = match protocol {
+            5 if known.is_empty() => None,
+            5 => behind(&known, protocol),
+            _ => behind(&members, protocol),
+        };
+        if let Some(member) = member {
+            return Err(unsupported(protocol, &setting, member));
+        }
     }
     if state.has_batches() || (actor.is_none() && !matches!(command, Command::Apply(_))) {
         return Ok(current());
@@ -127,64 +138,73 @@ fn encode_for(
     })
 }
 
-/// A key in `command` at which nodes before protocol 5 would stop.
-fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
+/// Whether purges must be those of [`before_protocol_7`].
+pub fn needs_older_purges(state: &State, members: &[Peer]) -> bool {
+    !state.has_path_purges() && behind(members, IMAGE_URLS_PROTOCOL).is_some()
+}
+
+/// `command` with the purges for nodes before protocol 7, if these differ.
+fn with_older_purges(state: &State, command: &Command) -> Option<Command> {
+    let older = |purge: &Invalidation| {
+        before_protocol_7(state.distribution(&purge.distribution).map(AsRef::as_ref), purge)
+    };
+    let own = purges(command);
+    let older: Vec<_> = own.iter().map(older).collect();
+    if older == own {
+        return None;
+    }
+    let mut command = command.clone();
+    match &mut command {
+        Command::Invalidate(purge) | Command::CreateInvalidation { purge, .. } => {
+            *purge = older.into_iter().next()?;
+        }
+        Command::Apply(batch) | Command::Stage { part: batch, .. } => batch.purges = older,
+        _ => {}
+    }
+    Some(command)
+}
+
+/// What members must speak to read `command`: one setting for each protocol, the oldest first.
+fn requirements(state: &State, command: &Command) -> Vec<Requirement> {
+    let mut all = Vec::new();
     if let Command::Rollout(Step::Start { plan, .. }) = command
         && plan.tolerated.iter().any(|signal| signal.needs_protocol_5())
     {
-        return Some("tolerate");
+        all.push(Requirement::of_key(5, "tolerate"));
     }
-    if matches!(command, Command::Invalidate(purge) if purge.scopes.contains(&model::Scope::Pages))
-    {
-        return Some("pages");
+    let is_new = |scope: &&Scope| !(state.has_path_purges() && matches!(scope, Scope::Path { .. }));
+    let scopes = purges(command).iter().flat_map(|purge| &purge.scopes);
+    all.extend(scopes.filter(is_new).filter_map(Scope::requirement));
+    for document in changes(command).iter().filter_map(Change::document) {
+        match document {
+            Document::Distribution(site) => all.extend(site.requirements()),
+            Document::RedirectList(list) => all.extend(list.requirement()),
+            Document::Token(it) if it.is_tunnel() => all.push(Requirement::of_key(5, "tunnel")),
+            Document::Notification(_) => all.push(Requirement::new(6, "a notification")),
+            _ => {}
+        }
     }
-    documents(command).find_map(|document| match document {
-        Document::Distribution(site) => site.key_of_protocol_5(),
-        Document::RedirectList(list) => list.key_of_protocol_5(),
-        Document::Token(token) => token.is_tunnel().then_some("tunnel"),
-        _ => None,
-    })
+    let mut first = BTreeMap::new();
+    for requirement in all {
+        first.entry(requirement.protocol).or_insert(requirement);
+    }
+    first.into_values().collect()
 }
 
-fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
-    if document.as_notification().is_some() {
-        return Some("a notification");
-    }
-    let site = document.as_distribution()?;
-    let mut checks = site.origins.iter().flat_map(|origin| &origin.health_check);
-    let mut keys = site.rules.iter().flat_map(|rule| &rule.jwt).flat_map(|jwt| &jwt.jwks);
-    if site.origins.iter().any(|origin| origin.shield == Some(ShieldChoice::All)) {
-        Some("shield = \"*\"")
-    } else if site.origins.iter().any(|origin| !origin.adaptive_concurrency) {
-        Some("the key adaptive_concurrency")
-    } else if checks.any(|check| check.timeout_seconds.is_some()) {
-        Some("the key health_check.timeout_seconds")
-    } else if site.request_log_seconds.is_some() {
-        Some("the key request_log_seconds")
-    } else if site.servers().any(|origin| origin.local().is_some()) {
-        Some("a folder or socket as an origin")
-    } else if site.aliases.len() > 100 {
-        Some("more than 100 domains")
-    } else if site.rules.iter().any(|rule| rule.mode == model::rule::Mode::Off) {
-        Some("mode = \"off\"")
-    } else if !site.images.is_off() {
-        Some("the key images")
-    } else if !site.pages.is_empty() {
-        Some("the key pages")
-    } else {
-        keys.any(|key| key.0.contains_key("issuer")).then_some("a key in jwks with an issuer")
-    }
-}
-
-/// The documents that `command` writes.
-fn documents(command: &Command) -> impl Iterator<Item = &Document> {
-    let changes = match command {
+fn changes(command: &Command) -> &[Change] {
+    match command {
         Command::Apply(Batch { changes, .. })
         | Command::Stage { part: Batch { changes, .. }, .. }
-        | Command::Rollout(Step::Start { changes, .. }) => &changes[..],
+        | Command::Rollout(Step::Start { changes, .. }) => changes,
         _ => &[],
-    };
-    changes.iter().filter_map(Change::document)
+    }
+}
+
+fn purges(command: &Command) -> &[Invalidation] {
+    match command {
+        Command::Apply(batch) | Command::Stage { part: batch, .. } => &batch.purges,
+        _ => command.as_purge().map_or(&[], std::slice::from_ref),
+    }
 }
 
 /// A member that is not known to speak `protocol`.

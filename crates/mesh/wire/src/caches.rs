@@ -82,7 +82,8 @@ pub struct Explain {
 }
 query!("cache.explain", Explain => Vec<Tagged>, FAST.with_timeout(Duration::from_secs(20)));
 
-/// Overwrites these URLs on all disks. Returns how many records that were, or why some are left.
+/// Overwrites these URLs on all disks. Returns how many records that were, or why some are left. A
+/// prefix needs protocol 7.
 #[derive(Serialize, Deserialize)]
 pub struct Erase(pub Urls);
 query!("cache.erase", Erase => Result<u64, String>, SLOW);

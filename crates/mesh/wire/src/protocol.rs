@@ -30,8 +30,8 @@ impl Protocols {
     /// questions for objects have a mode, and all queries share one kind of stream. Since 5, a
     /// question can name the viewer's URL, resources have owners, and nodes connect to origins for
     /// each other. Since 6, voters ask for pre-votes, origins get their nearest shields, and
-    /// entries move between caches.
-    pub const ALL: Protocols = Protocols { oldest: 2, newest: 6 };
+    /// entries move between caches. Since 7, a purge can cover a path with every query.
+    pub const ALL: Protocols = Protocols { oldest: 2, newest: 7 };
 
     /// The range from `oldest` to `newest`; none if it is empty.
     pub const fn between(oldest: u16, newest: u16) -> Option<Protocols> {

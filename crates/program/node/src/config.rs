@@ -25,12 +25,10 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use control::{PurgeQuota, Times};
 use gateway::CertificateFile;
-use model::limits::{
-    CAPACITY_MAX, LEASE, LEASE_MAX, LEASE_MIN, RECHECK, RECHECK_MAX, VIEWER_FETCHES_MAX,
-    VIEWER_STREAMS_OPEN_MAX,
-};
+use model::bounded::AtLeast;
+use model::limits::{LEASE, RECHECK, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::listen::ANY;
-use model::{NodeName, Prefix, Region, Tiers};
+use model::{Bounded, NodeName, Prefix, Region, Tiers};
 use wire::protocol::Protocols;
 
 use crate::system::advertise::Advertise;
@@ -38,11 +36,10 @@ use crate::system::logging::Log;
 pub use admin::AdminSettings;
 pub use cache::CacheSettings;
 pub use file::schemas;
-use file::{CertificateTable, File, HttpTable};
+use file::{CertificateTable, File, HttpTable, LeaseSeconds, RecheckSeconds};
 pub use flags::Flags;
 pub(crate) use origins::OriginSettings;
 pub use raft::Distance;
-use raft::entries_between_snapshots;
 use routing::DnsTable;
 pub(crate) use routing::{DnsSettings, RoutingSettings};
 pub(crate) use source::Effect;
@@ -134,6 +131,8 @@ pub struct Config {
     pub(crate) dns: Option<DnsSettings>,
     /// The addresses that `shoal announce` keeps for it.
     pub announced: Vec<(IpAddr, u8)>,
+    /// Values in the file that are not used as they are written.
+    pub warnings: Vec<String>,
     /// Where all this comes from.
     pub source: Source,
 }
@@ -155,10 +154,8 @@ impl Config {
         )?;
         let data_dir = flags.data_dir.or(file.data_dir);
         let data_dir = data_dir.unwrap_or_else(|| Path::new("shoal-data").join(name.as_str()));
-        let capacity = flags.capacity.or(file.capacity);
-        if let Some(capacity) = capacity.filter(|it| !(1..=CAPACITY_MAX).contains(it)) {
-            bail!("capacity: {capacity} given, expected 1 to {CAPACITY_MAX}");
-        }
+        let capacity = flags.capacity.map(|it| Bounded::from(u64::from(it))).or(file.capacity);
+        let capacity = capacity.map(|it| it.checked("capacity")).transpose()?;
         let seeds = if flags.seeds.is_empty() { file.seeds } else { flags.seeds };
         for seed in &seeds {
             if seed.rsplit_once(':').is_none_or(|(_, port)| port.parse::<u16>().is_err()) {
@@ -167,8 +164,9 @@ impl Config {
         }
         let public = |address| families::resolve(address, &data_dir);
         let dns = file.dns.map(DnsTable::settings).transpose()?;
-        let lease = flags.lease.or(file.mesh.lease_seconds);
-        let times = times(lease, flags.recheck.or(file.mesh.recheck_seconds))?;
+        let lease = flags.lease.map(Bounded::from).or(file.mesh.lease_seconds);
+        let times = times(lease, flags.recheck.map(Bounded::from).or(file.mesh.recheck_seconds))?;
+        let mut warnings = Vec::new();
         let history = file.logs.history(&data_dir)?;
         let access_logs = file.logs.directory(&data_dir)?;
         let cache = file.cache.settings(flags.memory_mib, flags.disk_gib, &data_dir)?;
@@ -191,24 +189,27 @@ impl Config {
                 .map(|it| it.preferring_ipv4(families::is_dual_stack(&data_dir))),
             http: public(flags.http.or(file.http.listen).unwrap_or((ANY, 8080).into())),
             https: flags.https.or(file.https.listen).map(public),
-            https_public_port: file.https.public_port,
+            https_public_port: (file.https.public_port)
+                .and_then(|it| it.or_warn("https.public_port", &mut warnings)),
             dns_hook: file.https.dns_hook,
             certificates: certificates(file.https.certificate),
-            limits: limits(&file.http),
+            limits: limits(&file.http, &mut warnings),
             proxy_protocol: proxy_protocol(&file.http)?,
             countries_file: file.http.countries_file,
             trusted_proxies: file.http.trusted_proxies,
-            fetches_per_viewer_max: by_viewer("fetches", file.http.fetches_per_viewer_max)?
-                .unwrap_or(VIEWER_FETCHES_MAX),
-            streams_per_viewer_max: by_viewer("streams", file.http.streams_per_viewer_max)?
-                .unwrap_or(VIEWER_STREAMS_OPEN_MAX),
+            fetches_per_viewer_max: (file.http.fetches_per_viewer_max)
+                .map_or(Ok(VIEWER_FETCHES_MAX), |it| it.checked("http.fetches_per_viewer_max"))?,
+            streams_per_viewer_max: (file.http.streams_per_viewer_max)
+                .map_or(Ok(VIEWER_STREAMS_OPEN_MAX), |it| {
+                    it.checked("http.streams_per_viewer_max")
+                })?,
             origins: file.origins.settings()?,
             tcp_congestion: file.tcp.congestion()?,
             admin,
             cache,
             distance: flags.raft_distance.or(file.raft.distance).unwrap_or_default(),
-            gone_after: Duration::from_secs(file.raft.gone_after_seconds.unwrap_or(30)),
-            snapshot_every_entries: entries_between_snapshots(&file.raft)?,
+            gone_after: file.raft.gone_after(&mut warnings),
+            snapshot_every_entries: file.raft.entries_between_snapshots()?,
             log: Log {
                 form: flags.log_form.or(file.log.form).unwrap_or_default(),
                 level: flags.log_level.or(file.log.level).unwrap_or_default(),
@@ -219,6 +220,7 @@ impl Config {
             routing: file.routing.settings(file.http.advertise)?,
             dns: dns.map(|it| DnsSettings { listen: public(it.listen), ..it }),
             announced: file.anycast.addresses()?,
+            warnings,
             source: Source::default(),
             local_origins: BTreeMap::new(),
             data_dir,
@@ -250,12 +252,18 @@ fn pair(
     }
 }
 
-fn limits(given: &HttpTable) -> gateway::Limits {
+fn limits(given: &HttpTable, warnings: &mut Vec<String>) -> gateway::Limits {
     let standard = gateway::Limits::default();
+    let drain = given.drain_seconds.and_then(|it| it.or_warn("http.drain_seconds", warnings));
+    let mut count = |given: Option<AtLeast<1>>, key| given?.or_warn(key, warnings);
     gateway::Limits {
-        connections: given.connections_max.unwrap_or(standard.connections),
-        connections_per_viewer: given.connections_per_viewer_max,
-        drain: given.drain_seconds.map_or(standard.drain, Duration::from_secs),
+        connections: count(given.connections_max, "http.connections_max")
+            .unwrap_or(standard.connections),
+        connections_per_viewer: count(
+            given.connections_per_viewer_max,
+            "http.connections_per_viewer_max",
+        ),
+        drain: drain.map_or(standard.drain, Duration::from_secs),
         ..standard
     }
 }
@@ -269,27 +277,15 @@ fn proxy_protocol(given: &HttpTable) -> anyhow::Result<bool> {
 }
 
 /// The times of a new mesh, from its lease and recheck in seconds.
-fn times(lease: Option<u64>, recheck: Option<u64>) -> anyhow::Result<Times> {
-    let lease = lease.unwrap_or(LEASE.as_secs());
-    let recheck = recheck.unwrap_or(RECHECK.as_secs());
-    let [min, max] = [LEASE_MIN, LEASE_MAX].map(|bound| bound.as_secs());
-    if !(min..=max).contains(&lease) {
-        bail!("lease: {lease} seconds given, expected {min} to {max}");
+fn times(lease: Option<LeaseSeconds>, recheck: Option<RecheckSeconds>) -> anyhow::Result<Times> {
+    let lease: u32 = lease.unwrap_or(LEASE.as_secs().into()).checked("lease")?;
+    let recheck: u32 = recheck.unwrap_or(RECHECK.as_secs().into()).checked("recheck")?;
+    if recheck > lease {
+        bail!(
+            "recheck: {recheck} seconds given, expected 1 to {lease}, and no more than the lease"
+        );
     }
-    let max = RECHECK_MAX.as_secs().min(lease);
-    if !(1..=max).contains(&recheck) {
-        bail!("recheck: {recheck} seconds given, expected 1 to {max}, and no more than the lease");
-    }
-    let [lease_ms, recheck_ms] = [lease, recheck].map(|seconds| seconds as u32 * 1_000);
-    Ok(Times { lease_ms, recheck_ms })
-}
-
-/// The number of simultaneous fetches or streams for one viewer address.
-fn by_viewer(what: &str, given: Option<usize>) -> anyhow::Result<Option<usize>> {
-    match given {
-        Some(0) => bail!("http.{what}_per_viewer_max: 0 given, expected 1 or more"),
-        given => Ok(given),
-    }
+    Ok(Times { lease_ms: lease * 1_000, recheck_ms: recheck * 1_000 })
 }
 
 /// All protocol versions up to `pin`, or all if there is none.
@@ -339,6 +335,16 @@ mod tests {
     }
 
     #[test]
+    fn limit_of_zero_connections_means_the_default() {
+        let http = "connections_max = 0\nconnections_per_viewer_max = 0";
+        let config = load(&format!("name = 'a'\n[http]\n{http}"), &[]).unwrap();
+        assert_eq!(config.limits.connections, gateway::Limits::default().connections);
+        assert_eq!(config.limits.connections_per_viewer, None);
+        let warning = "http.connections_max: 0 given, expected 1 or more, so the default applies";
+        assert_eq!((config.warnings.len(), config.warnings[0].as_str()), (2, warning));
+    }
+
+    #[test]
     fn a_file_is_the_same_as_windows_saves_it() {
         let config = load("\u{feff}name = \"a\"\r\n\r\n\u{feff}capacity = 7\r\n", &[]).unwrap();
         assert_eq!((config.name.as_str(), config.capacity), ("a", Some(7)));
@@ -375,8 +381,8 @@ mod tests {
             ("name = \"a\"\n[mesh]\nlease_seconds = 61", "expected 1 to 60"),
             ("name = \"a\"\n[mesh]\nlease_seconds = 2\nrecheck_seconds = 3", "expected 1 to 2"),
             ("name = \"a\"\n[mesh]\npurge_records = 2999", "expected 3000 to 3000000"),
-            ("name = \"a\"\n[mesh]\nprotocol = 1", "speaks protocols 2 to 6"),
-            ("name = \"a\"\n[mesh]\nprotocol = 7", "mesh.protocol: 7 given"),
+            ("name = \"a\"\n[mesh]\nprotocol = 1", "speaks protocols 2 to 7"),
+            ("name = \"a\"\n[mesh]\nprotocol = 8", "mesh.protocol: 8 given"),
             ("name = \"a\"\n[logs]\nsize_mib = 1", "expected 100 to 1048576"),
             ("name = \"a\"\n[tracing]\nsampling_rate = 101", "expected 0 to 100 percent"),
             ("name = \"a\"\n[tracing]\nendpoint = \"here\"", "a URL such as"),

@@ -6,14 +6,25 @@ use ports::{FunctionCall, FunctionFault, Functions};
 use serde_json::{Value, json};
 
 /// Takes a function's code for the name of a header, and answers 401 to requests without it.
+/// With the header `X-Rewrite`, it rewrites them to that path instead. With `X-Lower-Case`, it first
+/// redirects to the path in lower case.
 pub(crate) struct RequiredHeader;
 
 impl Functions for RequiredHeader {
     fn call(&self, call: FunctionCall) -> BoxFuture<'static, Result<String, FunctionFault>> {
-        let request: Value = serde_json::from_str(&call.request).unwrap();
-        let result = match request["headers"].get(&*call.function.code) {
-            Some(_) => json!({ "request": request }),
-            None => json!({ "response": { "statusCode": 401 } }),
+        let mut request: Value = serde_json::from_str(&call.request).unwrap();
+        let (uri, headers) = (request["uri"].as_str().unwrap(), &request["headers"]);
+        let lower = uri.to_lowercase();
+        let result = if headers.get("x-lower-case").is_some() && lower != uri {
+            let headers = json!({ "location": { "value": lower } });
+            json!({ "response": { "statusCode": 301, "headers": headers } })
+        } else if headers.get(&*call.function.code).is_some() {
+            json!({ "request": request })
+        } else if let Some(path) = headers.get("x-rewrite").map(|it| it["value"].clone()) {
+            request["uri"] = path;
+            json!({ "request": request })
+        } else {
+            json!({ "response": { "statusCode": 401 } })
         };
         ready(Ok(result.to_string())).boxed()
     }

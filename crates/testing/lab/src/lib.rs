@@ -10,6 +10,7 @@ mod wires;
 mod stand_ins;
 mod large;
 mod store;
+mod credentials;
 mod functions;
 mod images;
 mod node;

@@ -6,6 +6,7 @@ use edge::Edge;
 use model::Member;
 use serve::{Fills, Standings, World};
 
+use crate::credentials::GoodCredentials;
 use crate::functions::RequiredHeader;
 use crate::images::TextImages;
 use crate::stand_ins::{Atlas, Stamps};
@@ -37,7 +38,7 @@ pub struct NodeParts {
     pub retained_bytes_max: u64,
 }
 
-/// The node `member`. It has no passwords, and its signatures are [`Stamps`].
+/// The node `member`. Its signatures are [`Stamps`], and the only right password is `good`.
 pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
     let world = World {
         name: member.name.clone(),
@@ -64,7 +65,7 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
     let ports = edge::Ports {
         countries: Arc::new(Atlas),
         site_keys: Arc::new(Stamps),
-        authenticator: None,
+        authenticator: Some(Arc::new(GoodCredentials)),
         functions: Some(Arc::new(RequiredHeader)),
     };
     Edge::new(Arc::new(world), ports, WEBSOCKETS_MAX)

@@ -10,9 +10,10 @@ use edge::Edge;
 use futures_util::future::{AbortHandle, BoxFuture, abortable};
 use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version};
-use ports::{Body, BodyError, BodyStream, Channel, Chunk, Scheme};
+use ports::{Body, BodyError, BodyStream, Channel, Chunk, Handshake, Scheme};
 use serve::{Headers, Request, Response};
 
+use crate::credentials::GoodCertificate;
 use crate::origin::Gate;
 
 /// A request to send.
@@ -28,6 +29,7 @@ pub struct Ask {
     reads: Option<Gate>,
     viewer: [u8; 4],
     channel: Channel,
+    handshake: Option<Arc<Handshake>>,
 }
 
 impl Ask {
@@ -60,6 +62,7 @@ impl Ask {
             reads,
             viewer,
             channel,
+            handshake: None,
         }
     }
 
@@ -94,6 +97,18 @@ impl Ask {
         Ask { scheme: Scheme::Https, ..self }
     }
 
+    /// Sends the request over HTTPS, with a client certificate.
+    pub fn with_certificate(self) -> Ask {
+        let host = model::Host::parse(&self.host).unwrap();
+        let handshake = Handshake { host, certificate: Some(Box::new(GoodCertificate)) };
+        Ask { handshake: Some(Arc::new(handshake)), ..self.over_tls() }
+    }
+
+    /// Sends the request with this version of HTTP.
+    pub fn in_version(self, version: Version) -> Ask {
+        Ask { version, ..self }
+    }
+
     /// Adds a body.
     pub fn body(self, body: Body) -> Ask {
         Ask { body, ..self }
@@ -107,7 +122,7 @@ impl Ask {
     /// The viewer, and the task that sends its request and reads the response.
     pub fn sent_to(self, edge: Arc<Edge>) -> (Viewer, BoxFuture<'static, ()>) {
         let Ask { method, host, target, headers, body, .. } = self;
-        let Ask { websocket, version, scheme, reads, viewer, channel, .. } = self;
+        let Ask { websocket, version, scheme, reads, viewer, channel, handshake, .. } = self;
         let viewer = model::Viewer::at(viewer.into());
         let received = Arc::new(Mutex::new(Received::default()));
         let heard = received.clone();
@@ -119,7 +134,7 @@ impl Ask {
             method,
             scheme,
             channel,
-            handshake: None,
+            handshake,
             host,
             target,
             headers: headers.into(),

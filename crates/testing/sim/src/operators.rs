@@ -302,6 +302,7 @@ fn scope(page: &Page, dice: &mut Dice) -> Scope {
             Scope::Glob { host: only, pattern }
         }
         5 | 6 => Scope::Tag(page.tag.clone()),
+        7 => Scope::Path { host: only, path: path.with_query(None) },
         _ => Scope::Url { host: only, path: path.clone() },
     }
 }
@@ -314,6 +315,7 @@ fn covers(distribution: &DistributionName, scope: &Scope, page: &Page) -> bool {
         && of_host
         && match scope {
             Scope::Url { path: only, .. } => path == only.as_str(),
+            Scope::Path { path: only, .. } => path.split('?').next() == Some(only.as_str()),
             Scope::Prefix { directory, .. } => path.starts_with(directory.as_str()),
             // Every pattern here has the form "directory*.html", and every page ends in ".html".
             Scope::Glob { pattern, .. } => {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::glob::Glob;
 use crate::name::{DistributionName, Invalid};
+use crate::protocol::{IMAGE_URLS_PROTOCOL, Requirement};
 use crate::tag::Tag;
 use crate::url::{Host, Path, Url, spelling};
 
@@ -44,6 +45,13 @@ pub enum Scope {
     All,
     /// Everything of the site but its versioned files, since protocol 5.
     Pages,
+    /// One path with any query or none, since protocol 7.
+    Path {
+        /// Only this host.
+        host: Option<Host>,
+        /// It has no query.
+        path: Path,
+    },
 }
 
 impl Scope {
@@ -83,6 +91,9 @@ impl Scope {
             Scope::Url { path, .. } => {
                 others(path).map(|path| Scope::Url { host: host(), path }).collect()
             }
+            Scope::Path { path, .. } => {
+                others(path).map(|path| Scope::Path { host: host(), path }).collect()
+            }
             Scope::Prefix { directory, .. } => others(directory)
                 .map(|directory| Scope::Prefix { host: host(), directory })
                 .collect(),
@@ -111,7 +122,9 @@ impl Scope {
     pub fn with_slashes_merged(&self) -> Scope {
         let mut merged = self.clone();
         match &mut merged {
-            Scope::Url { path, .. } => *path = path.with_slashes_merged(),
+            Scope::Url { path, .. } | Scope::Path { path, .. } => {
+                *path = path.with_slashes_merged()
+            }
             Scope::Prefix { directory, .. } => *directory = directory.with_slashes_merged(),
             Scope::Glob { pattern, .. } => *pattern = pattern.with_slashes_merged(),
             Scope::Tag(_) | Scope::Host(_) | Scope::All | Scope::Pages => {}
@@ -123,7 +136,10 @@ impl Scope {
     pub fn on_all_hosts(&self) -> Scope {
         let mut widened = self.clone();
         match &mut widened {
-            Scope::Url { host, .. } | Scope::Prefix { host, .. } | Scope::Glob { host, .. } => {
+            Scope::Url { host, .. }
+            | Scope::Path { host, .. }
+            | Scope::Prefix { host, .. }
+            | Scope::Glob { host, .. } => {
                 *host = None;
             }
             Scope::Host(_) => return Scope::All,
@@ -132,12 +148,29 @@ impl Scope {
         widened
     }
 
+    /// The protocol that nodes need for it, unless all have that.
+    pub fn requirement(&self) -> Option<Requirement> {
+        match self {
+            Scope::Url { .. }
+            | Scope::Prefix { .. }
+            | Scope::Glob { .. }
+            | Scope::Tag(_)
+            | Scope::Host(_)
+            | Scope::All => None,
+            Scope::Pages => Some(Requirement::of_key(5, "pages")),
+            Scope::Path { .. } => {
+                Some(Requirement::new(IMAGE_URLS_PROTOCOL, "a purge of every query"))
+            }
+        }
+    }
+
     /// The host named, if one was.
     pub fn host(&self) -> Option<&Host> {
         match self {
-            Scope::Url { host, .. } | Scope::Prefix { host, .. } | Scope::Glob { host, .. } => {
-                host.as_ref()
-            }
+            Scope::Url { host, .. }
+            | Scope::Path { host, .. }
+            | Scope::Prefix { host, .. }
+            | Scope::Glob { host, .. } => host.as_ref(),
             Scope::Host(host) => Some(host),
             Scope::Tag(_) | Scope::All | Scope::Pages => None,
         }
@@ -150,7 +183,7 @@ impl fmt::Display for Scope {
             write!(f, "https://{host}")?;
         }
         match self {
-            Scope::Url { path, .. } => write!(f, "{path}"),
+            Scope::Url { path, .. } | Scope::Path { path, .. } => write!(f, "{path}"),
             Scope::Prefix { directory, .. } => write!(f, "{directory}*"),
             Scope::Glob { pattern, .. } => write!(f, "{pattern}"),
             Scope::Tag(tag) => write!(f, "tag {tag}"),

@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::definition_name::DefinitionName;
 use crate::misfit::Misfit;
 use crate::name::{Invalid, checked_text};
@@ -64,7 +65,8 @@ pub struct RealTimeLogConfig {
     /// Its name.
     pub name: DefinitionName,
     /// The share of the requests, in percent.
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100))]
+    #[serde(deserialize_with = "bounds::PositivePercent::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::PositivePercent))]
     pub sampling_rate: u8,
     /// The fields. Whatever their order here, records have them in CloudFront's.
     #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, min_items = 1))]

@@ -15,6 +15,7 @@ use crate::definition_name::DefinitionName;
 use crate::limits::rules::{REDIRECT_LIST_BYTES_MAX, REDIRECTS_MAX};
 use crate::misfit::Misfit;
 use crate::name::Invalid;
+use crate::protocol::Requirement;
 use crate::rule::{REDIRECT_STATUSES, Target, permanent, yes};
 use crate::url::{Host, Path, Url};
 
@@ -72,7 +73,7 @@ pub struct Source {
 
 impl RedirectList {
     /// The first key or value that nodes before protocol 5 cannot read.
-    pub fn key_of_protocol_5(&self) -> Option<&'static str> {
+    pub fn requirement(&self) -> Option<Requirement> {
         self.redirects.iter().find_map(|it| {
             let keys = [
                 ("from with a wildcard", it.from.has_wildcard()),
@@ -80,7 +81,7 @@ impl RedirectList {
                 ("keep_query", !it.keep_query),
                 ("force", it.force),
             ];
-            keys.into_iter().find(|(_, is_set)| *is_set).map(|(key, _)| key)
+            keys.into_iter().find(|(_, is_set)| *is_set).map(|(key, _)| Requirement::of_key(5, key))
         })
     }
 

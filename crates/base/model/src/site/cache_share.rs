@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::misfit::Misfit;
 
 /// Percent of memory that all minimums may reserve together. Mirrors may take an eighth, and new
@@ -18,17 +19,21 @@ pub const DISK_RESERVED_PERCENT_MAX: u8 = 50;
 pub struct CacheShare {
     /// Up to this share of memory, other sites do not evict its content. They use what it
     /// leaves free. The minimums of all sites may add up to 80.
-    #[cfg_attr(feature = "schema", schema(maximum = 80))]
+    #[serde(deserialize_with = "bounds::ReservedMemory::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::ReservedMemory))]
     pub memory_min_percent: u8,
     /// At this share of memory, it evicts its own content.
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100))]
+    #[serde(deserialize_with = "bounds::PositivePercent::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::PositivePercent))]
     pub memory_max_percent: u8,
     /// Up to this share of each disk, other sites do not evict its content. The minimums of
     /// all sites may add up to 50.
-    #[cfg_attr(feature = "schema", schema(maximum = 50))]
+    #[serde(deserialize_with = "bounds::ReservedDisk::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::ReservedDisk))]
     pub disk_min_percent: u8,
     /// At this share of a disk, it evicts its own content. With 0, nothing of it is written.
-    #[cfg_attr(feature = "schema", schema(maximum = 100))]
+    #[serde(deserialize_with = "bounds::Percent::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::Percent))]
     pub disk_max_percent: u8,
 }
 

@@ -1,8 +1,10 @@
 //! What a change of each key of a site means for cached copies, rollouts, rehearsals and tokens.
 //!
 //! `table` has one row for each key, and a key without a row does not compile. This file defines
-//! the four columns, and reads them.
+//! its four columns, and reads them. [`access`] continues the table with what a key means for
+//! viewers and for older nodes.
 
+pub mod access;
 mod table;
 #[cfg(test)]
 mod tests;

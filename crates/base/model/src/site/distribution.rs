@@ -8,6 +8,7 @@ pub(crate) use check::policies as check_policies;
 pub use cookies::USUAL as USUAL_IGNORED_COOKIES;
 
 use crate::behavior::CacheBehavior;
+use crate::bounds;
 use crate::cache_share::CacheShare;
 use crate::country::GeoRestriction;
 use crate::error_page::{CustomErrorResponse, StoredPage};
@@ -35,7 +36,6 @@ mod headers;
 mod hosts;
 mod methods;
 mod pools;
-mod protocol;
 mod secrets;
 
 /// One site: its host names, its origins, and how its content is cached.
@@ -129,12 +129,18 @@ pub struct Distribution {
     pub versioned_files: VersionedFiles,
     /// How long a versioned file is served after the origin has lost it. The default is a week.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 0, maximum = 31_536_000))]
+    #[serde(deserialize_with = "bounds::KeepSeconds::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::KeepSeconds>))]
     pub keep_versioned_files_seconds: Option<u32>,
     /// Whether images are resized by parameters such as `?w=640`, and sent as WebP to browsers that
     /// accept it.
     #[serde(default, skip_serializing_if = "Images::is_off")]
     pub images: Images,
+    /// With `images`: whether edges answer Next.js's `/_next/image`. That is a second URL for every
+    /// image, which a proxy in front does not guard. By default they do, unless the request has
+    /// HTTP/1.0 or a forwarding header.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nextjs_images: Option<bool>,
     /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
@@ -155,7 +161,8 @@ pub struct Distribution {
     /// How long edges keep errors, refusals and slow requests with their viewers' addresses, for
     /// `shoal tail --last`. The default and maximum is three days, and 0 keeps none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 0, maximum = 259_200))]
+    #[serde(deserialize_with = "bounds::RequestLogSeconds::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::RequestLogSeconds>))]
     pub request_log_seconds: Option<u32>,
     /// The edges to which viewers are routed. Other edges still serve viewers who reach them.
     #[serde(default, skip_serializing_if = "PriceClass::is_all")]
@@ -188,10 +195,12 @@ pub struct Distribution {
 #[serde(default, deny_unknown_fields)]
 pub struct RequestLimits {
     /// Bytes of all header names and values.
-    #[cfg_attr(feature = "schema", schema(minimum = 1_024, maximum = 32_768))]
+    #[serde(deserialize_with = "bounds::HeaderBytes::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::HeaderBytes))]
     pub header_bytes_max: u32,
     /// Number of headers.
-    #[cfg_attr(feature = "schema", schema(minimum = 8, maximum = 128))]
+    #[serde(deserialize_with = "bounds::HeaderFields::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::HeaderFields))]
     pub header_fields_max: u32,
 }
 
@@ -261,6 +270,7 @@ impl Distribution {
             versioned_files: VersionedFiles::default(),
             keep_versioned_files_seconds: None,
             images: Images::default(),
+            nextjs_images: None,
             viewer_certificate: None,
             client_roots: None,
             http_version: None,
@@ -274,6 +284,17 @@ impl Distribution {
             cloudfront_statuses: false,
             version: RolloutId::default(),
         })
+    }
+
+    /// Removes `nextjs_images = true`, for a mesh with nodes that do not know the key. They behave
+    /// like that anyway, and a preset sets it in a file that has not changed. Returns a warning if
+    /// the other nodes then behave differently.
+    pub fn remove_nextjs_images(&mut self) -> Option<&'static str> {
+        self.nextjs_images.take_if(|is_on| *is_on)?;
+        let warning = "nextjs_images: is left out, since not all nodes speak protocol 7. Behind a \
+            proxy, upgraded edges send /_next/image to the origin: apply the site again after the \
+            upgrade";
+        (!self.images.is_off()).then_some(warning)
     }
 
     /// Whether the mesh orders certificates for its aliases.

@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::url::Path;
 
 /// How one error status is answered and cached.
@@ -17,7 +18,8 @@ pub struct CustomErrorResponse {
     pub response_page_path: Option<Path>,
     /// The status that the page is sent with; required with a page, and only with one.
     #[serde(default)]
-    #[cfg_attr(feature = "schema", schema(minimum = 200, maximum = 599))]
+    #[serde(deserialize_with = "bounds::Status::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::Status>))]
     pub response_code: Option<u16>,
     /// The shortest TTL of the error.
     #[serde(default = "ten_seconds")]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::name::{Invalid, NodeName};
 use crate::url::{Authority, Host, Url};
 
@@ -60,11 +61,12 @@ pub struct Origin {
     pub via: Vec<NodeName>,
     /// TCP port for HTTP.
     #[serde(default = "http_port", deserialize_with = "reading::port")]
-    #[cfg_attr(feature = "schema", schema(default = http_port, minimum = 1))]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::Port, default = http_port))]
     pub http_port: u16,
     /// TCP port for HTTPS.
     #[serde(default = "https_port", skip_serializing_if = "is_https_port")]
-    #[cfg_attr(feature = "schema", schema(default = https_port, minimum = 1))]
+    #[serde(deserialize_with = "bounds::Port::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::Port, default = https_port))]
     pub https_port: u16,
     /// Whether the origin is reached with TLS. `match-viewer` uses the viewer's scheme.
     #[serde(default, skip_serializing_if = "OriginProtocolPolicy::is_default")]
@@ -111,36 +113,48 @@ pub struct Origin {
     pub shield: Option<ShieldChoice>,
     /// Connection attempts for a request that can be retried.
     #[serde(default = "connection_attempts", skip_serializing_if = "are_usual_attempts")]
-    #[cfg_attr(feature = "schema", schema(default = connection_attempts, minimum = 1, maximum = 3))]
+    #[serde(deserialize_with = "bounds::ConnectionAttempts::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::ConnectionAttempts))]
+    #[cfg_attr(feature = "schema", schema(default = connection_attempts))]
     pub connection_attempts: u32,
     /// Timeout for connecting, including the TLS handshake.
     #[serde(default = "connection_timeout")]
-    #[cfg_attr(feature = "schema", schema(default = connection_timeout, minimum = 1, maximum = 10))]
+    #[serde(deserialize_with = "bounds::ConnectionTimeout::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::ConnectionTimeout))]
+    #[cfg_attr(feature = "schema", schema(default = connection_timeout))]
     pub connection_timeout_seconds: u32,
     /// Timeout for the first byte of a response, and between two bytes.
     #[serde(default = "response_timeout")]
-    #[cfg_attr(feature = "schema", schema(default = response_timeout, minimum = 1, maximum = 120))]
+    #[serde(deserialize_with = "bounds::OriginTimeout::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::OriginTimeout))]
+    #[cfg_attr(feature = "schema", schema(default = response_timeout))]
     pub response_timeout_seconds: u32,
     /// Idle timeout for event streams (`text/event-stream`). The default is an hour.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 86_400))]
+    #[serde(deserialize_with = "bounds::IdleTimeout::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::IdleTimeout>))]
     pub stream_idle_timeout_seconds: Option<u32>,
     /// Replaces `response_timeout_seconds` for viewers' requests, for an origin with long polls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 86_400))]
+    #[serde(deserialize_with = "bounds::IdleTimeout::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::IdleTimeout>))]
     pub long_poll_timeout_seconds: Option<u32>,
     /// Timeout for the whole response. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 1))]
+    #[serde(deserialize_with = "bounds::CompletionTimeout::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::CompletionTimeout>))]
     pub response_completion_timeout_seconds: Option<u32>,
     /// How long an idle connection is kept open.
     #[serde(default = "keepalive_timeout")]
-    #[cfg_attr(feature = "schema", schema(default = keepalive_timeout, minimum = 1, maximum = 120))]
+    #[serde(deserialize_with = "bounds::OriginTimeout::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::OriginTimeout))]
+    #[cfg_attr(feature = "schema", schema(default = keepalive_timeout))]
     pub keepalive_timeout_seconds: u32,
     /// Open connections from each node. Any other value than the default also limits WebSockets.
     #[serde(default = "connections_max")]
+    #[serde(deserialize_with = "bounds::OriginConnections::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::OriginConnections))]
     #[cfg_attr(feature = "schema", schema(default = connections_max))]
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100_000))]
     pub connections_max: u32,
     /// Whether a request is sent a second time if it takes longer than the origin's p95, and at
     /// least a second. That costs at most 20 % more requests.
@@ -148,7 +162,8 @@ pub struct Origin {
     pub hedge: bool,
     /// Concurrent requests from the whole mesh. By default, there is no fixed limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000_000))]
+    #[serde(deserialize_with = "bounds::OriginRequests::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::OriginRequests>))]
     pub requests_max: Option<u32>,
     /// Whether cache misses are limited while the origin's latency shows that it is overloaded.
     #[serde(default = "is_adaptive", skip_serializing_if = "Clone::clone")]
@@ -156,7 +171,8 @@ pub struct Origin {
     pub adaptive_concurrency: bool,
     /// In a pool: its share of requests, relative to the other members. The default is 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000))]
+    #[serde(deserialize_with = "bounds::Weight::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::Weight>))]
     pub weight: Option<u32>,
     /// In a pool: whether it only gets requests while all other members fail.
     #[serde(default, skip_serializing_if = "is_not")]

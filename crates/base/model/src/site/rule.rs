@@ -20,6 +20,7 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::definition_name::DefinitionName;
 use crate::field::{FieldName, FieldValue};
 use crate::tag::Tag;
@@ -175,7 +176,8 @@ pub struct Redirect {
 #[serde(deny_unknown_fields)]
 pub struct Respond {
     /// Its status.
-    #[cfg_attr(feature = "schema", schema(minimum = 200, maximum = 599))]
+    #[serde(deserialize_with = "bounds::Status::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::Status))]
     pub status: u16,
     /// Its body.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -195,7 +197,8 @@ pub struct Respond {
 #[serde(deny_unknown_fields)]
 pub struct BandwidthLimit {
     /// Bytes of the body in each second.
-    #[cfg_attr(feature = "schema", schema(minimum = 1_024))]
+    #[serde(deserialize_with = "bounds::BytesPerSecond::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::BytesPerSecond))]
     pub bytes_per_second: u32,
     /// Bytes at its start that are sent without a limit.
     #[serde(default)]

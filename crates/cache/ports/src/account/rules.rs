@@ -48,6 +48,11 @@ impl RuleMatches {
         self.distribution.rules.get(index).map(|rule| (rule.label(index), rule))
     }
 
+    /// Whether the request has met the rule at `index`.
+    pub fn has(&self, index: usize) -> bool {
+        self.matched >> index & 1 == 1
+    }
+
     /// Notes a match of the rule at `index`.
     pub fn add(&mut self, index: usize) {
         self.matched |= 1 << index;

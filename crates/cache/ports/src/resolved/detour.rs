@@ -23,6 +23,11 @@ impl Detour {
         Detour { pattern: pattern.to_owned(), origin }
     }
 
+    /// Whether an origin was chosen.
+    pub fn has_origin(&self) -> bool {
+        self.origin.is_some()
+    }
+
     /// The index of the behavior, if it is not the default; none if there is no such behavior.
     pub(super) fn place(&self, distribution: &Distribution) -> Option<Option<usize>> {
         if self.pattern.is_empty() {

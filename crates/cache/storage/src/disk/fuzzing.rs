@@ -22,7 +22,7 @@ pub fn append_and_read(
 ) -> io::Result<Vec<Record>> {
     let (mut log, mut recall) = Log::open(device, id, Arc::new(|_| true))?;
     while log.recall(&mut recall)? {}
-    log.erase(erased)?;
+    log.erase(&[erased].into(), None)?;
     records.iter().try_for_each(|record| log.append(record, None, Ownership::Owned).map(drop))?;
     log.flush()?;
     keys.iter().filter_map(|key| log.volume().read(key).transpose()).collect()

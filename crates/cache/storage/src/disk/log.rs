@@ -260,17 +260,15 @@ impl<D: Device> Log<D> {
         Ok(())
     }
 
-    /// Overwrites all records of a URL, older versions included, and returns their number. Their
-    /// first blocks stay, so that later records are still found. It waits for the device.
-    pub(crate) fn erase(&mut self, url: u64) -> io::Result<u64> {
-        self.erase_if(url, None)
-    }
-
-    /// The same for a mark that several URLs share: a record that can be read is only overwritten
-    /// and counted if the `filter` selects it.
-    pub(crate) fn erase_if(
+    /// Overwrites all records with the marks of these `urls`, older versions included, and returns
+    /// their number. Their first blocks stay, so that later records are still found. It waits for
+    /// the device.
+    ///
+    /// With a `filter`, for a mark that several URLs share, a record that can be read is only
+    /// overwritten and counted if that selects it.
+    pub(crate) fn erase(
         &mut self,
-        url: u64,
+        urls: &BTreeSet<u64>,
         filter: Option<&dyn Fn(Record) -> bool>,
     ) -> io::Result<u64> {
         self.flush()?;
@@ -278,7 +276,7 @@ impl<D: Device> Log<D> {
         self.zero_cut_segment()?;
         let (volume, mut erased) = (&self.volume, 0);
         for segment in 0..volume.layout.segments {
-            for row in volume.rows_at(segment)?.iter().filter(|row| row.url == url) {
+            for row in volume.rows_at(segment)?.iter().filter(|row| urls.contains(&row.url)) {
                 let place = volume.place_of(segment, row);
                 let is_selected = match filter {
                     Some(filter) => volume.record_at(place)?.map(filter),

@@ -242,7 +242,7 @@ fn erased_bytes_are_gone_and_later_records_are_not() {
     let is_there = || platter.lock().seen.windows(mark.len()).any(|bytes| bytes == mark);
     log.flush().unwrap();
     assert!(is_there());
-    assert_eq!(log.erase(1).unwrap(), 2);
+    assert_eq!(log.erase(&[1].into(), None).unwrap(), 2);
     assert!(!is_there() && volume.read(&key(1)).unwrap().is_none());
     let (_, volume) = open(&platter, 1);
     for number in [2, 3] {

@@ -268,10 +268,15 @@ impl<D: Device> Volume<D> {
     pub(crate) fn visit_starts(
         &self,
         place: u64,
+        records: Records,
         mut see: impl FnMut(Record) -> ControlFlow<()>,
     ) -> io::Result<ControlFlow<()>> {
         for row in self.rows_at(place)? {
-            if let Some(there) = self.live_place(place, &row)
+            let there = match records {
+                Records::Live => self.live_place(place, &row),
+                Records::All => Some(self.place_of(place, &row)),
+            };
+            if let Some(there) = there
                 && let Some(start) = self.start_of(there)?
                 && see(start.record).is_break()
             {
@@ -295,6 +300,15 @@ impl<D: Device> Volume<D> {
         }
         Ok(Start::take(self.layout.id, &mut [content.into()]))
     }
+}
+
+/// Which records of a disk are meant.
+#[derive(Clone, Copy)]
+pub(crate) enum Records {
+    /// Those that a look-up finds.
+    Live,
+    /// Also those that were dropped or replaced, and are not overwritten yet.
+    All,
 }
 
 /// Whether an entry with this first word of its key is in memory.

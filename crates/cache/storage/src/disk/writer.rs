@@ -1,5 +1,6 @@
 //! The thread that writes to a disk, and opens it again when it works again.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -31,9 +32,19 @@ const AGE_WINDOW: f32 = 4.0;
 pub(super) enum Work {
     Write(Offer),
     /// Overwrites all that it has of the URL with these marks.
-    Erase(Urls, [u64; 2], oneshot::Sender<io::Result<u64>>),
+    Erase(Arc<Erasure>, oneshot::Sender<io::Result<u64>>),
     /// The shares have changed.
     SetShares,
+}
+
+/// The URLs to erase.
+#[derive(Default)]
+pub(crate) struct Erasure {
+    pub(crate) urls: Vec<Urls>,
+    /// The marks of their records.
+    pub(crate) own: BTreeSet<u64>,
+    /// The marks of records with several URLs, which may be derived from them.
+    pub(crate) derived: BTreeSet<u64>,
 }
 
 /// An entry to write.
@@ -121,11 +132,15 @@ impl Shared {
                 Work::SetShares => {
                     log.set_shares(&self.shares.load(), Box::new(distribution_of))?
                 }
-                Work::Erase(url, [own, derived], answer) => {
-                    let is_input =
-                        |record| self.context.read(record).is_none_or(|it| has_url(&it, &url));
+                Work::Erase(erasure, answer) => {
+                    let Erasure { urls, own, derived } = &*erasure;
+                    let is_input = |record| {
+                        self.context
+                            .read(record)
+                            .is_none_or(|it| urls.iter().any(|url| has_url(&it, url)))
+                    };
                     let mut erase =
-                        || Ok(log.erase(own)? + log.erase_if(derived, Some(&is_input))?);
+                        || Ok(log.erase(own, None)? + log.erase(derived, Some(&is_input))?);
                     // Nobody may be waiting any more.
                     drop(answer.send(erase()));
                 }

@@ -41,7 +41,7 @@ pub(super) async fn send(
     let bytes_max = request.body_bytes_max();
     let (mut body, overrun) =
         body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);
-    for name in request.encryptions().into_iter().flatten() {
+    for name in request.encryptions() {
         let headers = outgoing.headers.edit();
         body = Box::pin(encrypt::fields(edge, &site.name, name, headers, body, account)).await?;
     }

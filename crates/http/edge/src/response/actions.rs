@@ -93,6 +93,10 @@ pub(super) fn headers(cx: &mut Exchange, response: &mut Response) {
         let dressing = Dressing { asked: &request.asked, timing };
         policy::dress(policy, &dressing, response.headers.unpacked());
     }
+    for place in &request.protecting {
+        let other = request.resolved.distribution.behavior_at(*place);
+        policy::protect(&other.response_headers_policy, response.headers.unpacked());
+    }
 }
 
 fn timing<'a>(world: &'a World, account: &Account) -> Timing<'a> {

@@ -10,6 +10,7 @@ use model::Freshness;
 use model::limits::CONFIRM;
 use policy::Unencryptable;
 use policy::cors::is_allowed_preflight;
+use policy::readings::usual_spellings;
 use ports::{Body, authenticates_connection};
 use serve::respond::cache_status;
 use serve::{Consistency, Refusal, Response, respond, trace, viewer};
@@ -20,8 +21,8 @@ use crate::request::{Io, Kind};
 use crate::rules::Rules;
 use crate::snapshot::Snapshot;
 use crate::{
-    access, access_log, cloudfront, functions, headers, image, pass, purge, repeated, rollout,
-    rules,
+    access, access_log, behaviors, cloudfront, functions, headers, image, pass, purge, repeated,
+    rollout, rules,
 };
 
 const NEXT: Flow = Flow::Continue(());
@@ -72,7 +73,29 @@ pub(super) fn image_source(cx: &mut Context<'_>) -> Flow {
     if cx.request.site().images.is_off() {
         return NEXT;
     }
-    check(image::resolve_source(cx.request, cx.account).map(|plan| cx.progress.image = plan))
+    match image::source(cx.request) {
+        Ok(Some(source)) if source.is_answered => {
+            let plan = image::go_on_with(*source, cx.request, cx.account);
+            check(plan.map(|plan| cx.progress.image = Some(plan)))
+        }
+        found => check(found.map(|source| cx.progress.image_source = source)),
+    }
+}
+
+pub(super) fn behaviors(cx: &mut Context<'_>) -> Flow {
+    if !cx.request.site().cache_behaviors.is_empty() {
+        behaviors::find(cx.request, cx.account);
+    }
+    NEXT
+}
+
+pub(super) fn has_image_source(cx: &mut Context<'_>) -> bool {
+    cx.progress.image_source.is_some()
+}
+
+/// No guard has refused the source, so the request that names it goes on.
+pub(super) fn admitted(_: &mut Context<'_>) -> Flow {
+    Flow::Break(Decision::Pass(PassReason::AsSent))
 }
 
 pub(super) fn meets_rules(cx: &mut Context<'_>) -> bool {
@@ -87,7 +110,7 @@ pub(super) fn rules<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
         let rules = cx.progress.rules.insert(Box::new(Rules::of(cx.request)));
         let verdict = rules.apply(cx.edge, cx.request, found, cx.account).await;
         // The response of a rule gets the site's error page and headers too.
-        if verdict.is_err() && cx.request.kind != Kind::Fragment {
+        if verdict.is_err() && matches!(cx.request.kind, Kind::Viewer | Kind::Own) {
             snapshot(cx)?;
         }
         check(verdict)
@@ -137,7 +160,18 @@ pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
             &cx.request.method,
         ))));
     }
-    let Some(fixed) = &cx.request.behavior().fixed_response else { return NEXT };
+    let fixed = match &cx.request.behavior().fixed_response {
+        Some(fixed) => fixed,
+        None if cx.request.other_behaviors.is_empty() => return NEXT,
+        None => {
+            let Some((fixed, url)) = behaviors::fixed_response(cx.request) else { return NEXT };
+            // Its policy may have the `Location` of a redirect.
+            if let Some(snapshot) = &mut cx.progress.snapshot {
+                snapshot.resolved = url;
+            }
+            fixed
+        }
+    };
     let response = respond::fixed::answer(&cx.edge.world, fixed, cx.account);
     Flow::Break(Decision::Answer(Box::new(response)))
 }
@@ -150,8 +184,9 @@ pub(super) fn headers(cx: &mut Context<'_>) -> Flow {
 }
 
 pub(super) fn has_function(cx: &mut Context<'_>) -> bool {
-    let earlier = || cx.request.viewer_behavior()?.request_function();
-    cx.request.behavior().request_function().or_else(earlier).is_some() && allows(cx, Io::Function)
+    let has_function = cx.request.behavior().request_function().is_some()
+        || cx.request.others().any(|(_, other)| other.request_function().is_some());
+    has_function && allows(cx, Io::Function)
 }
 
 pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
@@ -200,7 +235,7 @@ pub(super) fn dictionary(cx: &mut Context<'_>) -> Flow {
 pub(super) fn websocket(cx: &mut Context<'_>) -> Flow {
     if cx.request.websocket.is_none() {
         NEXT
-    } else if cx.request.encryptions() != [None, None] {
+    } else if !cx.request.encryptions().is_empty() {
         refuse(Refusal::Unencryptable(Unencryptable::ContentType))
     } else {
         Flow::Break(Decision::Pass(PassReason::WebSocket))
@@ -241,7 +276,8 @@ pub(super) fn bypass(cx: &mut Context<'_>) -> Flow {
     let request = &*cx.request;
     let matched = match &request.rule_effects {
         Some(effects) if effects.bypasses_cache => Some(policy::bypass::Match::Rule),
-        _ => request.resolved.bypass(&request.headers),
+        _ if request.other_behaviors.is_empty() => request.resolved.bypass(&request.headers),
+        _ => behaviors::bypass(request).or_else(|| request.resolved.bypass(&request.headers)),
     };
     matched.map_or(NEXT, |matched| Flow::Break(Decision::Pass(PassReason::Bypass(matched))))
 }
@@ -261,6 +297,26 @@ pub(super) fn image(cx: &mut Context<'_>) -> Flow {
         return NEXT;
     }
     check(image::take_parameters(cx.request, cx.account).map(|plan| cx.progress.image = plan))
+}
+
+/// Lets a purge of the file's usual URL cover the response: that of an odd spelling, and that of the
+/// origin's optimizer for `/_next/image`.
+pub(super) fn other_urls(cx: &mut Context<'_>) -> Flow {
+    let resolved = &cx.request.resolved;
+    let mut urls = usual_spellings(&resolved.kept.path);
+    if let Some(source) = &cx.progress.image_source {
+        for path in [&source.resolved.kept.path].into_iter().chain(source.resolved.viewer_path()) {
+            urls.push(path.clone());
+            urls.extend(usual_spellings(path));
+        }
+    }
+    if resolved.has_other_urls() {
+        urls.extend(resolved.earlier_paths().flat_map(usual_spellings));
+    }
+    if !urls.is_empty() {
+        cx.request.resolved = resolved.with_other_urls(urls);
+    }
+    NEXT
 }
 
 /// Whether the distribution has every request confirmed (rule R22).
@@ -304,6 +360,6 @@ fn check(result: Result<(), Refusal>) -> Flow {
     result.map_or_else(refuse, |()| NEXT)
 }
 
-fn refuse(refusal: Refusal) -> Flow {
+pub(super) fn refuse(refusal: Refusal) -> Flow {
     Flow::Break(Decision::Refuse(refusal))
 }

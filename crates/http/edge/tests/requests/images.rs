@@ -83,6 +83,28 @@ fn every_purge_of_the_original_or_the_viewers_url_ends_a_size() {
 }
 
 #[test]
+fn purge_of_a_size_is_rounded_as_requests_are() {
+    let sizes = ["/a.jpg?w=128", "/_next/image?url=/a.jpg&w=128&q=50", SMALL];
+    for purged in ["/a.jpg?w=120", "/a.jpg?w=60&dpr=2", "/_next/image?url=/a.jpg&w=120"] {
+        let lab = lab(json!({}));
+        sizes.iter().for_each(|size| drop(get(&lab, size)));
+        publish(&lab, PHOTO, "two");
+        lab.purge_as_operator(purged);
+        let is_new = sizes.map(|size| get(&lab, size).body().ends_with("two"));
+        assert_eq!(is_new, [true, true, false], "{purged}");
+    }
+}
+
+#[test]
+fn entry_with_the_url_of_an_image_covers_no_other_query() {
+    let lab = lab(json!({}));
+    get(&lab, "/a.jpg?w=64&crop=faces");
+    publish(&lab, PHOTO, "two");
+    lab.purge("/a.jpg");
+    assert_eq!(get(&lab, "/a.jpg?w=64&crop=faces").body(), small("one"));
+}
+
+#[test]
 fn size_of_an_original_that_was_purged_on_its_way_is_not_served() {
     let lab = lab(json!({}));
     let gate = Gate::default();

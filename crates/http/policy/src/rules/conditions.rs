@@ -10,7 +10,7 @@ use model::{FieldName, Rule, Wildcard, percent};
 
 use super::{Lookups, Request};
 use crate::cookies;
-use crate::readings::Readings;
+use crate::readings::{self, Readings};
 
 /// The paths of one request.
 pub(super) struct Paths<'a> {
@@ -78,7 +78,7 @@ pub(super) fn hold(
     }
     let reading = Reading::of(rule);
     let mut check =
-        Check { request, asked: paths.asked, served: None, named: None, lookups, reading };
+        Check { request, rule, asked: paths.asked, served: None, named: None, lookups, reading };
     if let Some(rewritten) = paths.rewritten {
         let is_before = index < rewritten.index;
         let changes_headers = rule.request_headers.is_some() || rule.response_headers.is_some();
@@ -184,6 +184,7 @@ impl Pattern for PathRegex {
 #[derive(Clone, Copy)]
 struct Check<'a> {
     request: &'a Request<'a>,
+    rule: &'a Rule,
     asked: &'a Readings<'a>,
     /// The path after a rewrite, if it counts.
     served: Option<&'a Readings<'a>>,
@@ -216,14 +217,35 @@ impl Check<'_> {
         };
         match self.reading {
             Reading::Any => patterns.iter().any(|it| {
-                it.finds(self.asked)
-                    || self.served.is_some_and(|served| it.finds(served))
-                        && !self.named.is_some_and(|named| it.finds(named))
+                self.finds_path(it, self.asked)
+                    || self.served.is_some_and(|served| self.finds_path(it, served))
+                        && !self.named.is_some_and(|named| self.finds_path(it, named))
             }),
             Reading::All => wholly(self.asked) && self.served.is_none_or(wholly),
             Reading::AllOfEitherPath => wholly(self.asked) || self.served.is_some_and(wholly),
             Reading::Canonical => exactly(self.asked),
         }
+    }
+
+    fn finds_path(&self, pattern: &impl Pattern, readings: &Readings<'_>) -> bool {
+        pattern.finds(readings) || readings.is_directory() && self.finds_index(pattern, readings)
+    }
+
+    /// Whether the rule refuses a directory because of the file that the origin may send for it.
+    fn finds_index(&self, pattern: &dyn Pattern, readings: &Readings<'_>) -> bool {
+        let rule = self.rule;
+        let is_error = rule.respond.as_ref().is_some_and(|it| it.status >= 400);
+        // A path in the `not` of an `allow` is left to the refusals that follow.
+        let refuses = rule.block || rule.allow || is_error && !rule.when.needs_response();
+        let admits_some = rule.auth().is_some()
+            || rule.challenge
+            || rule.rate_limit.is_some()
+            || refuses && rule.when.and_negated().any(is_about_viewer);
+        let closes = |file: &[u8]| {
+            pattern.loosely(file)
+                && (admits_some || !readings::is_for_any_index(file, |path| pattern.loosely(path)))
+        };
+        (admits_some || refuses) && readings.index_files().iter().any(|file| closes(&file.path))
     }
 
     fn finds_value(&self, when: &Conditions, wanted: bool) -> bool {
@@ -265,6 +287,19 @@ impl Check<'_> {
             || !when.country.is_empty() && in_country() == wanted
             || when.verified_crawler.is_some_and(is_crawler)
     }
+}
+
+/// Whether `when` tells viewers apart.
+fn is_about_viewer(when: &Conditions) -> bool {
+    !when.address.is_empty()
+        || !when.address_set.is_empty()
+        || !when.country.is_empty()
+        || !when.header.is_empty()
+        || !when.cookie.is_empty()
+        || !when.query.is_empty()
+        || when.verified_crawler.is_some()
+        || when.scheme.is_some()
+        || when.esi_fragment.is_some()
 }
 
 /// The decoded values of the parameter `name`.

@@ -10,7 +10,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD as BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::key::{KeyHasher, Place};
-use model::rule::{HeaderChanges, Mode, Variable, Variables};
+use model::rule::{HeaderChanges, Variable, Variables};
 use model::{CacheKey, Distribution, FieldName, FieldValue, RequestHeaders};
 
 const CREDENTIALS: &str = "credentials";
@@ -119,12 +119,13 @@ pub(crate) fn is_unkeyed(distribution: &Distribution, name: &HeaderName) -> bool
     distribution.rules.unkeyed_headers().iter().any(|own| own.as_header() == name)
 }
 
-/// Removes what a viewer has sent under the name of an identity header or an unkeyed header of any
-/// enforced rule. To a CGI program, `X_User` is `X-User` too.
+/// Removes what a viewer has sent under the name of an identity header or an unkeyed header. The
+/// origin trusts an identity header whatever the mode of its rule is. To a CGI program, `X_User` is
+/// `X-User` too.
 pub fn remove_forged(distribution: &Distribution, headers: &mut HeaderMap) {
     let unified = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
-    let enforced = distribution.rules.iter().filter(|rule| rule.mode == Mode::Enforce);
-    let identity = enforced.filter_map(|rule| rule.auth()).flat_map(|auth| auth.identity_headers());
+    let methods = distribution.rules.iter().filter_map(|rule| rule.auth());
+    let identity = methods.flat_map(|auth| auth.identity_headers());
     for own in identity.chain(distribution.rules.unkeyed_headers()) {
         let is_alike = |name: &&HeaderName| {
             name.as_str().bytes().map(unified).eq(own.as_str().bytes().map(unified))

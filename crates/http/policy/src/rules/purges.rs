@@ -1,16 +1,35 @@
+//! What a purge covers besides the scopes that it names.
+//!
 //! A rewritten request is cached under its new path, and checked against the purges of both. A
 //! purge also names the paths that the rules lead to, since nodes before protocol 5 check only
 //! these, and so that the copies there are counted and deleted.
 
 use std::collections::BTreeSet;
 
+use model::limits::SCOPES_MAX;
 use model::rule::{Conditions, Target};
-use model::{Distribution, Path, Scope, Tag};
+use model::{Distribution, Glob, Invalidation, Path, Scope, Tag};
 
 use super::target;
+use crate::image;
+use crate::readings::INDEX_FILE;
 
-/// The scopes that `scope` implies in `distribution`: its other spellings, and what rules may
-/// rewrite it to, whatever their other conditions.
+/// `scope` as it enters the log: the bare path of an image covers every query.
+pub fn widened(distribution: Option<&Distribution>, scope: Scope) -> Scope {
+    let settings = distribution.and_then(|site| site.images.settings());
+    match scope {
+        Scope::Url { host, path }
+            if path.query().is_none() && settings.is_some_and(|it| image::is_image(it, &path)) =>
+        {
+            Scope::Path { host, path }
+        }
+        scope => scope,
+    }
+}
+
+/// The scopes that `scope` implies in `distribution`: its other spellings, what rules may rewrite it
+/// to, whatever their other conditions, the directory of an index file, and the rounded size of an
+/// image. Each is [`widened`].
 pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<Scope> {
     let mut all = scope.implied();
     let rules = distribution.iter().flat_map(|distribution| distribution.rules.iter());
@@ -20,9 +39,72 @@ pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<S
         rewrites.flat_map(|(when, to)| spellings().filter_map(move |it| rewritten(it, when, to)));
     let targets: Vec<Scope> = targets.collect();
     all.extend(targets);
-    all.extend(distribution.and_then(|distribution| in_lower_case(distribution, scope)));
-    all.remove(scope);
-    all
+    if let Some(site) = distribution {
+        let urls = [scope].into_iter().chain(&all).flat_map(|it| [directory(it), size(site, it)]);
+        let urls: Vec<Scope> = urls.flatten().collect();
+        all.extend(urls);
+        all.extend(in_lower_case(site, scope));
+    }
+    let mut implied = BTreeSet::new();
+    implied.extend(all.into_iter().map(|it| widened(distribution, it)));
+    implied.remove(&widened(distribution, scope.clone()));
+    implied
+}
+
+/// The scope of the original, with all its sizes, if `scope` is the URL of one size.
+pub fn original(site: &Distribution, scope: &Scope) -> Option<Scope> {
+    let Scope::Url { host, path } = scope else { return None };
+    let (path, _) = image::original_of(site.images.settings()?, path)?;
+    Some(Scope::Url { host: host.clone(), path })
+}
+
+/// A purge that covers at least as much on nodes before protocol 7, which know neither
+/// [`Scope::Path`] nor rounded sizes.
+pub fn before_protocol_7(site: Option<&Distribution>, purge: &Invalidation) -> Invalidation {
+    let mut scopes = Vec::with_capacity(purge.scopes.len());
+    let mut room = SCOPES_MAX.saturating_sub(purge.scopes.len());
+    for scope in &purge.scopes {
+        let Scope::Path { host, path } = scope else {
+            scopes.push(scope.clone());
+            // In an entry that is full, the original stands for its size.
+            if let Some(original) = site.and_then(|site| original(site, scope)) {
+                if !take_one(&mut room) {
+                    scopes.pop();
+                }
+                scopes.push(original);
+            }
+            continue;
+        };
+        let url = Scope::Url { host: host.clone(), path: path.clone() };
+        let has_room = take_one(&mut room);
+        match Glob::parse(&format!("{path}{}", if has_room { "?*" } else { "*" })) {
+            Ok(pattern) => {
+                scopes.extend(has_room.then_some(url));
+                scopes.push(Scope::Glob { host: host.clone(), pattern });
+            }
+            // No request for this path has room for a query.
+            Err(_) => scopes.push(url),
+        }
+    }
+    Invalidation { distribution: purge.distribution.clone(), scopes, effect: purge.effect }
+}
+
+fn take_one(room: &mut usize) -> bool {
+    room.checked_sub(1).map(|left| *room = left).is_some()
+}
+
+/// The URL of the directory, if `scope` is the index file that most origins send for it.
+fn directory(scope: &Scope) -> Option<Scope> {
+    let (Scope::Url { host, path } | Scope::Path { host, path }) = scope else { return None };
+    let directory = path.without_query().strip_suffix(INDEX_FILE).filter(|it| it.ends_with('/'))?;
+    let path = Path::parse(directory).ok()?.with_query(path.query());
+    Some(Scope::Url { host: host.clone(), path })
+}
+
+fn size(site: &Distribution, scope: &Scope) -> Option<Scope> {
+    let Scope::Url { host, path } = scope else { return None };
+    let (original, transform) = image::original_of(site.images.settings()?, path)?;
+    Some(Scope::Url { host: host.clone(), path: image::size_url(&original, transform)? })
 }
 
 /// Whether a rule may rewrite `path`, whatever its other conditions.
@@ -39,7 +121,7 @@ fn in_lower_case(distribution: &Distribution, scope: &Scope) -> Option<Scope> {
 
 fn rewritten(scope: &Scope, when: &Conditions, to: &Target) -> Option<Scope> {
     let (host, pattern) = match scope {
-        Scope::Url { host, path } => {
+        Scope::Url { host, path } | Scope::Path { host, path } => {
             return Some(Scope::Url { host: host.clone(), path: target::rewrite(path, when, to)? });
         }
         Scope::Prefix { host, directory } => (host, directory.to_string()),
@@ -54,4 +136,29 @@ fn rewritten(scope: &Scope, when: &Conditions, to: &Target) -> Option<Scope> {
     let fixed = Path::parse(to.as_str().split(['$', '*']).next()?).ok()?;
     let host = host.as_ref().map(|host| format!("http://{host}")).unwrap_or_default();
     Scope::parse(&format!("{host}{fixed}*")).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use model::{Effect, Images};
+
+    use super::*;
+    use crate::testing::distribution;
+
+    fn older(given: &[&str]) -> Vec<String> {
+        let site = Distribution { images: Images::Enabled(true), ..distribution(Vec::new()) };
+        let scopes =
+            given.iter().map(|it| widened(Some(&site), Scope::parse(it).unwrap())).collect();
+        let purge = Invalidation { distribution: site.name.clone(), scopes, effect: Effect::Hard };
+        before_protocol_7(Some(&site), &purge).scopes.iter().map(Scope::to_string).collect()
+    }
+
+    #[test]
+    fn older_nodes_get_scopes_that_cover_as_much_and_fit_one_entry() {
+        let given = ["/a.png", "/b.png?w=120&v=1", "/c.css"];
+        assert_eq!(older(&given), ["/a.png", "/a.png?*", given[1], "/b.png?v=1", "/c.css"]);
+        let full = older(&given.repeat(SCOPES_MAX / given.len()));
+        assert_eq!(full.len(), SCOPES_MAX);
+        assert_eq!(full[..3], ["/a.png*", "/b.png?v=1", "/c.css"]);
+    }
 }

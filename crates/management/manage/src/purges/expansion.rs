@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 
+use control::State;
 use model::limits::{COMMAND_BYTES_MAX, SCOPES_MAX};
-use model::sort::CollectTree;
-use model::{Distribution, Invalidation, Scope};
+use model::{Distribution, DistributionName, Invalidation, Scope};
+use policy::rules::purges;
 
 /// The size up to which an entry is filled with implied scopes.
 const ENTRY_BYTES_MAX: usize = COMMAND_BYTES_MAX / 2;
@@ -23,11 +24,9 @@ pub(crate) struct Expansion {
 
 impl Expansion {
     /// The same purge always gives the same entries, so that it can be retried with its key.
-    pub(crate) fn of(purge: Invalidation, site: Option<&Distribution>) -> Expansion {
-        let given: BTreeSet<&Scope> = purge.scopes.iter().collect_tree();
-        let implied = given.iter().flat_map(|scope| policy::rules::purges::implied(site, scope));
-        let implied: BTreeSet<Scope> =
-            implied.filter(|scope| !given.contains(scope)).collect_tree();
+    /// `versions` are the site, and the candidate of its rollout.
+    pub(crate) fn of(mut purge: Invalidation, versions: &[&Distribution]) -> Expansion {
+        let implied = expand(&mut purge.scopes, versions);
         let mut bytes: usize = purge.scopes.iter().map(size).sum();
         let mut expansion = Expansion { overflow: Vec::new(), main: purge };
         for scope in implied {
@@ -45,6 +44,26 @@ impl Expansion {
     }
 }
 
+/// Widens the `given` scopes, and returns the others that they imply in any of a site's `versions`.
+pub(crate) fn expand(given: &mut [Scope], versions: &[&Distribution]) -> BTreeSet<Scope> {
+    let mut implied = BTreeSet::new();
+    for scope in given.iter_mut() {
+        implied.extend(purges::implied(versions.first().copied(), scope));
+        implied.extend(versions.iter().skip(1).flat_map(|site| purges::implied(Some(site), scope)));
+        *scope = versions.iter().fold(scope.clone(), |it, site| purges::widened(Some(site), it));
+    }
+    for scope in given {
+        implied.remove(scope);
+    }
+    implied
+}
+
+/// The site `name`, and the candidate of its rollout.
+pub(crate) fn versions<'a>(state: &'a State, name: &DistributionName) -> Vec<&'a Distribution> {
+    let candidate = state.candidate(name).map(|(_, candidate)| candidate);
+    state.distribution(name).into_iter().chain(candidate).map(AsRef::as_ref).collect()
+}
+
 fn size(scope: &Scope) -> usize {
     scope.to_string().len()
 }
@@ -59,7 +78,7 @@ mod tests {
         let scopes = (0..count).map(|at| Scope::parse(&format!("/{at:04}{name}")).unwrap());
         let (distribution, effect) = ("shop".parse().unwrap(), Effect::Soft);
         let purge = Invalidation { distribution, scopes: scopes.collect(), effect };
-        let expansion = Expansion::of(purge.clone(), None);
+        let expansion = Expansion::of(purge.clone(), &[]);
         assert!(expansion.main.scopes.starts_with(&purge.scopes));
         assert!(expansion.overflow.iter().all(|entry| entry.effect == effect));
         expansion.overflow.iter().chain([&expansion.main]).map(|entry| entry.scopes.len()).collect()

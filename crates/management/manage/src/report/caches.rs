@@ -1,23 +1,17 @@
-//! The caches of all nodes: how full they are, what they have of a URL, and erasing it.
-
-use std::collections::BTreeMap;
+//! The caches of all nodes: how full they are, and what they have of a URL.
 
 use follow::nodes::Responses;
-use futures_util::future::{join, join3, join4, try_join_all};
-use model::sort::CollectTree;
-use model::{NodeName, Path, Scope, Url};
+use futures_util::future::{join3, join4, try_join_all};
+use model::{NodeName, Path, Url};
 use wire::caches::{
-    DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits, GetOccupancy,
-    GetStat, GetUsage, IsCopyOnWrite, Stat, Tagged, Urls,
+    DiskStat, ENTRIES_MAX, Eviction, Explain, Find, GetEviction, GetHits, GetOccupancy, GetStat,
+    GetUsage, Stat, Tagged, Urls,
 };
 use wire::query::QueryError;
 
 use crate::error::Error;
 use crate::session::Session;
-use crate::view::{
-    Cache, CacheUsage, CachedEntries, CachedEntry, Caches, Erased, ErasedOnNode, EvictedEntry,
-    silent,
-};
+use crate::view::{Cache, CacheUsage, CachedEntries, CachedEntry, Caches, EvictedEntry, silent};
 
 /// How many entries one node lists. It is asked for one more, which shows that the list is cut.
 const LISTED_MAX: usize = ENTRIES_MAX - 1;
@@ -85,34 +79,6 @@ impl Session {
             all.entries.extend(listed.filter(|entry| self.may_see(&entry.url)));
         }
         Ok(all)
-    }
-
-    /// Overwrites what all disks have of `url`, in every spelling that a purge covers, and of the
-    /// URLs that it was rewritten to.
-    pub async fn erase(&self, url: &str) -> Result<Erased, Error> {
-        let Url { authority, path, .. } = Url::parse(url)?;
-        self.require_host(&authority.host)?;
-        let scope = Scope::Url { host: None, path };
-        let site = self.state().distribution_for(&authority.host).cloned();
-        let implied = policy::rules::purges::implied(site.as_deref(), &scope);
-        let all = implied.into_iter().chain([scope]).filter_map(|scope| match scope {
-            Scope::Url { path, .. } => Some(self.process.stored_as(&authority.host, path)),
-            _ => None,
-        });
-        let queries: &BTreeMap<_, _> =
-            &all.map(|urls| (urls.path.clone(), Erase(urls))).collect_tree();
-        let responses = self.nodes.for_each(|node| async move {
-            try_join_all(queries.values().map(|query| self.nodes.ask(&node, query))).await
-        });
-        let (responses, file_systems) = join(responses, self.nodes.ask_all(&IsCopyOnWrite)).await;
-        let nodes = responses.into_iter().map(|(node, response)| {
-            let counts = response.unwrap_or_else(|_| vec![Err("it did not answer".into())]);
-            let sum = counts.into_iter().try_fold(0, |sum: u64, it| Ok(sum.saturating_add(it?)));
-            let records = *sum.as_ref().unwrap_or(&0);
-            let copy_on_write = file_systems.get(&node) == Some(&Ok(true));
-            ErasedOnNode { node: node.into(), records, copy_on_write, problem: sum.err() }
-        });
-        Ok(Erased { nodes: nodes.collect() })
     }
 
     async fn find_cached(&self, node: NodeName, all: &[Urls]) -> Result<Vec<Tagged>, QueryError> {

@@ -103,6 +103,8 @@ pub(super) fn fill<'a>(
             continue;
         };
         match (present.get_mut(), value.get_ref()) {
+            // Not every flag is false by default.
+            (DeValue::Boolean(false), DeValue::Boolean(_)) => {}
             (DeValue::Boolean(false), _) => drop(own.remove(name)),
             (DeValue::Table(own), DeValue::Table(preset)) if MERGED.contains(&name) => {
                 fill(own, preset, &path, outcome);

@@ -47,6 +47,12 @@ fn own_keys_override_and_the_others_stay() {
 }
 
 #[test]
+fn nextjs_url_is_on_unless_the_site_turns_it_off() {
+    assert_eq!(read("nextjs", "").0.nextjs_images, Some(true));
+    assert_eq!(read("nextjs", "nextjs_images = false").0.nextjs_images, Some(false));
+}
+
+#[test]
 fn behaviors_of_the_site_keep_the_bypass_but_not_the_fallback() {
     let own = "[[distribution.cache_behaviors]]\npath_pattern = '/x/*'\n\
         cache_policy.max_ttl_seconds = 0";

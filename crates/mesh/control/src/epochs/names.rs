@@ -1,5 +1,5 @@
-//! The names by which a purge can cover a copy, as marks: its URL and the directories above it,
-//! each with its host and without, and its tags.
+//! The names by which a purge can cover a copy, as marks: its URL, its path with any query and the
+//! directories above it, each with its host and without, and its tags.
 //!
 //! The path is hashed once, whatever its depth. Only the first [`DIRECTORIES_DEEP_MAX`] directories
 //! count: a purge further down covers everything below its ancestor at that depth. So a path of
@@ -14,6 +14,8 @@ pub struct Names<'a> {
     pub(super) tags: &'a Tags,
     host: u64,
     url: u64,
+    /// That of the URL without its query.
+    path: u64,
     directories: [u64; DIRECTORIES_DEEP_MAX],
     depth: usize,
 }
@@ -29,14 +31,18 @@ impl<'a> Names<'a> {
             *mark = marker.mark();
             (read, depth) = (directory.len(), depth + 1);
         }
-        marker.read(&path.as_str()[read..]);
-        let (host, url) = (secret.mark(attributes.host.as_str()), marker.mark());
-        Names { attributes, tags, host, url, directories, depth }
+        let (rest, query) = path.as_str()[read..].split_at(path.without_query().len() - read);
+        marker.read(rest);
+        let path = marker.mark();
+        marker.read(query);
+        let url = if query.is_empty() { path } else { marker.mark() };
+        let host = secret.mark(attributes.host.as_str());
+        Names { attributes, tags, host, url, path, directories, depth }
     }
 
-    /// The marks of its URL.
+    /// The marks of its URL, and of its path with any query.
     pub(super) fn urls(&self) -> impl Iterator<Item = u64> {
-        under(self.url, self.host)
+        under(self.url, self.host).chain(under(!self.path, self.host))
     }
 
     /// The marks of the directories above it at `depths`, which has one bit for each depth.
@@ -56,6 +62,11 @@ fn under(mark: u64, host: u64) -> impl Iterator<Item = u64> {
 /// two never have the same mark, and nobody can construct two such pairs with equal marks.
 pub(crate) fn url(secret: &Secret, host: Option<&Host>, path: &str) -> u64 {
     secret.mark(path) ^ host.map_or(0, |host| secret.mark(host.as_str()))
+}
+
+/// The mark of `path` with any query: the complement of its mark as a URL.
+pub(super) fn any_query(secret: &Secret, host: Option<&Host>, path: &Path) -> u64 {
+    !url(secret, host, path.without_query())
 }
 
 /// The mark of everything on `host`, or on all hosts.

@@ -26,6 +26,10 @@ fn object(given: &str) -> Attributes {
 }
 
 fn scope(given: &str) -> Scope {
+    if let Some(Ok(Scope::Url { host, path })) = given.strip_suffix(" any query").map(Scope::parse)
+    {
+        return Scope::Path { host, path };
+    }
     match given.strip_prefix('#') {
         Some(tag) => Scope::Tag(model::Tag::parse(tag).unwrap()),
         None => Scope::parse(given).unwrap(),
@@ -50,6 +54,8 @@ fn a_purge_covers_what_its_scope_says_and_nothing_else() {
     for (given, covered, spared) in [
         ("/a", vec!["x/a", "y/a"], vec!["x/a?q", "x/a/", "x/b"]),
         ("https://x/a", vec!["x/a"], vec!["y/a"]),
+        ("/d/a any query", vec!["x/d/a", "y/d/a?q=/", "x/d/a?"], vec!["x/d/ab", "x/d/a/", "x/d/"]),
+        ("https://x/a any query", vec!["x/a?q"], vec!["y/a?q"]),
         ("/d/*", vec!["x/d/", "y/d/e/f?q", "x/d/e"], vec!["x/d", "x/de/f", "x/?/d/"]),
         ("https://x/d/*", vec!["x/d/e"], vec!["y/d/e"]),
         ("/*", vec!["x/", "y/a/b?c"], vec![]),

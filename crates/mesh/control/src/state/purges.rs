@@ -72,6 +72,11 @@ impl State {
         self.invalidations.iter().rev()
     }
 
+    /// Whether the log has a [`Scope::Path`], which all members must therefore read.
+    pub fn has_path_purges(&self) -> bool {
+        self.has_path_purges
+    }
+
     /// Entries of all invalidation maps together.
     pub fn epochs_total(&self) -> usize {
         self.epochs_total + self.changes_total
@@ -128,6 +133,7 @@ impl State {
         let Some(first) = first.cloned() else {
             return Err(Refusal::Scopes { given: scopes.len() as u64, max: SCOPES_MAX as u64 });
         };
+        self.has_path_purges |= scopes.iter().any(|scope| matches!(scope, Scope::Path { .. }));
         let (secret, mut is_flushed) = (self.secret, false);
         self.change_epochs(distribution, |epochs| {
             let floor = epochs.floor(*effect);

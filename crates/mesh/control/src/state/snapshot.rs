@@ -132,6 +132,7 @@ sections! {
     "owners" 1 state.table.owners: Owners,
     "rollout_starters" 1 state.rollout_starters: BTreeMap<RolloutId, Writer>,
     "stale_if_error" 1 state.stale_if_error: StaleIfError,
+    "has_path_purges" 1 state.has_path_purges: bool,
 }
 
 /// The state, and the documents of its table that no index has.

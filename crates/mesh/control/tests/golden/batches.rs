@@ -357,3 +357,20 @@ fn pools_tunnels_and_versioned_files_are_read_and_written_as_they_were() {
     check("deploys-1", &commands);
     check("deploys-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
 }
+
+#[test]
+fn image_urls_of_protocol_7_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["nextjs_images"] = false.into();
+    let site = super::distribution(site);
+    let path = model::Path::parse("/a.png").unwrap();
+    let purge = model::Invalidation {
+        distribution: site.name.clone(),
+        scopes: vec![model::Scope::Path { host: None, path }],
+        effect: model::Effect::Hard,
+    };
+    let commands =
+        vec![envelope(995, vec![Change::put(site)]), signed(996, Command::Invalidate(purge))];
+    check("image-urls-1", &commands);
+    check("image-urls-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}

@@ -169,3 +169,27 @@ fn all_shields_can_be_named_once_every_member_reads_that() {
         assert_eq!(encoded.is_ok(), expect, "{other:?}");
     }
 }
+
+#[test]
+fn purge_of_every_query_becomes_a_pattern_beside_older_nodes() {
+    let path = model::Path::parse("/a.png").unwrap();
+    let scopes = vec![Scope::Path { host: None, path }];
+    let purge =
+        Invalidation { distribution: "shop".parse().unwrap(), scopes, effect: model::Effect::Hard };
+    let command = Command::Invalidate(purge.clone());
+    let older = ["/a.png", "/a.png?*"].map(|it| Scope::parse(it).unwrap());
+    let replica = formed();
+    append(&replica, encode_with(&replica, &[Some(6)], (2, 0), put()).unwrap()).unwrap();
+    let logged = |id, other| {
+        let members = || peers(&[Some(7), other]);
+        let bytes = encode_for(&replica.state(), members, (CommandId(id), None), &command).unwrap();
+        append(&replica, bytes.clone()).unwrap();
+        let envelope: Envelope = codec::decode(&bytes, COMMAND_BYTES_MAX).unwrap();
+        envelope.command.as_purge().unwrap().scopes.clone()
+    };
+    assert_eq!(logged(3, Some(6)), older);
+    assert_eq!(logged(4, None), older);
+    assert_eq!(logged(3, Some(7)), older, "a retry after the upgrade");
+    assert_eq!(logged(5, Some(7)), purge.scopes);
+    assert_eq!(logged(6, None), purge.scopes, "the log has shown that all members read it");
+}

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use model::limits::{FRAME_BYTES_MAX, SLICE_BYTES, SLICED_BYTES_MAX};
+use model::limits::{FRAME_BYTES_MAX, OTHER_URLS_MAX, SLICE_BYTES, SLICED_BYTES_MAX};
 use model::rollout::RolloutId;
 use model::{Attributes, Authority, LogPosition, Party, Path, RequestHeaders, Tier};
 use serde::{Deserialize, Serialize};
@@ -85,8 +85,6 @@ const MODES_SINCE: u16 = 4;
 const REWRITES_SINCE: u16 = 5;
 /// The protocol since which questions have [`Question::accept_stale`].
 const STALE_SINCE: u16 = 6;
-/// A rule, a function and an error page each add up to three.
-const REWRITTEN_FROM_MAX: usize = 9;
 
 /// How a node is to get a response that it does not have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -201,7 +199,7 @@ impl Question {
             }
             _ => codec::decode(frame, FRAME_BYTES_MAX)?,
         };
-        if paths.len() > REWRITTEN_FROM_MAX || mode == Mode::Legacy && !paths.is_empty() {
+        if paths.len() > OTHER_URLS_MAX || mode == Mode::Legacy && !paths.is_empty() {
             return Err(Malformed::Value("rewritten_from"));
         }
         let paths = paths.into_iter().map(Path::parse).collect::<Result<_, _>>();

@@ -137,6 +137,7 @@ async fn apply(
     let pruned =
         if *prune { Pruned::read(&files.site, &globals.admin).await? } else { Pruned::default() };
     let Site { distribution: mut sites, mut definitions, .. } = std::mem::take(&mut files.site);
+    let left_out = mesh::leave_out_new_keys(&mut sites, &globals.admin).await;
     let present = present::read(&sites, globals).await?;
     let known = &present.known;
     for site in &mut sites {
@@ -152,7 +153,8 @@ async fn apply(
         .for_each(|one| report.add_definition(one, defined.documents.get(&one.key())));
     report.add_pruned(&pruned);
     let of_mesh = mesh::warnings(&sites, &definitions, sets_authority, globals).await?;
-    report.warnings = [files.warnings, limits::warnings(&sites, globals).await, of_mesh].concat();
+    report.warnings =
+        [files.warnings, limits::warnings(&sites, globals).await, of_mesh, left_out].concat();
     arguments.strict.check(&report.warnings)?;
     if !globals.json {
         warnings::print(&report.warnings);

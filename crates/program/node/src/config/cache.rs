@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
+use model::Bounded;
 use serde::Deserialize;
 use storage::DiskOptions;
 use utoipa::ToSchema;
@@ -20,8 +21,7 @@ const DISK_GIB_MAX: f64 = 16_384.0;
 pub(super) struct CacheTable {
     /// All memory of the cache. Default: 256, or half of a container's memory limit if that is
     /// less.
-    #[schema(minimum = 1, maximum = 1048576)]
-    memory_mib: Option<u64>,
+    memory_mib: Option<Bounded<1, 1_048_576>>,
     /// Whether another node checks a sample of cache hits against purges.
     #[schema(default = true)]
     canary: Option<bool>,
@@ -68,7 +68,9 @@ impl CacheTable {
         disk_gib: Option<f64>,
         data_dir: &Path,
     ) -> anyhow::Result<CacheSettings> {
-        let mebibytes = budget_mib(memory_mib.or(self.memory_mib), MemoryLimit::of_process())?;
+        let memory_mib = memory_mib.map(Bounded::from).or(self.memory_mib);
+        let memory_mib = memory_mib.map(|it| it.checked("cache.memory_mib")).transpose()?;
+        let mebibytes = budget_mib(memory_mib, MemoryLimit::of_process())?;
         let given = match disk_gib {
             Some(size_gib) => vec![DiskTable { path: None, size_gib }],
             None => self.disk,
@@ -102,9 +104,6 @@ impl CacheTable {
 fn budget_mib(given: Option<u64>, limit: Option<MemoryLimit>) -> anyhow::Result<u64> {
     let half = limit.as_ref().map_or(u64::MAX, |limit| (limit.bytes / MIB / 2).max(1));
     let Some(given) = given else { return Ok(MEMORY_MIB_DEFAULT.min(half)) };
-    if !(1..=1024 * 1024).contains(&given) {
-        bail!("cache.memory_mib: {given} given, expected 1 to 1048576");
-    }
     if let Some(MemoryLimit { bytes, file }) = limit.filter(|limit| given * MIB > limit.bytes) {
         bail!(
             "cache.memory_mib: {given} given, but the memory limit of this container or service is \

@@ -1,12 +1,14 @@
-//! The keys of a node's file. Their doc comments and `schema` attributes become the reference and
-//! the JSON Schema; `tests/reference` checks the defaults and bounds against [`super::Config`].
+//! The keys of a node's file. Their types, doc comments and `schema` attributes become the reference
+//! and the JSON Schema; `tests/reference` checks the defaults and bounds against [`super::Config`].
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use model::bounded::AtLeast;
+use model::limits::{CAPACITY_MAX, LEASE_MAX, LEASE_MIN, RECHECK_MAX};
 use model::sort::CollectTree;
-use model::{NodeName, Prefix, Region, Tiers};
+use model::{Bounded, NodeName, Prefix, Region, Tiers};
 use serde::Deserialize;
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
@@ -15,12 +17,18 @@ use super::access_logs::LogsTable;
 use super::admin::AdminTable;
 use super::cache::CacheTable;
 use super::origins::OriginsTable;
+use super::purges::PurgeRecords;
 use super::raft::RaftTable;
 use super::routing::{AnycastTable, DnsTable, RoutingTable};
 use super::tcp::TcpTable;
 use super::tracing::TracingTable;
 use crate::system::advertise::Advertise;
 use crate::system::logging::{LogForm, LogLevel};
+
+pub(super) type LeaseSeconds = Bounded<{ LEASE_MIN.as_secs() }, { LEASE_MAX.as_secs() }>;
+pub(super) type RecheckSeconds = Bounded<1, { RECHECK_MAX.as_secs() }>;
+/// At most a year, so that a clock can add it.
+pub(super) type WaitSeconds = Bounded<0, 31_536_000>;
 
 /// The schemas of the file, under the name `File`, and of its tables.
 pub fn schemas() -> BTreeMap<String, RefOr<Schema>> {
@@ -61,8 +69,7 @@ pub(super) struct File {
     pub(super) join_secret_file: Option<PathBuf>,
     /// Share of objects that the node owns, where an average node has 100. Default: in proportion
     /// to the size of its cache.
-    #[schema(minimum = 1, maximum = 1000)]
-    pub(super) capacity: Option<u32>,
+    pub(super) capacity: Option<Bounded<1, { CAPACITY_MAX as u64 }>>,
     /// Folders and Unix sockets by the name of their site, such as `docs = "/srv/docs"` or
     /// `app = "unix:/run/app.sock"`. Only that site reaches one, as the origin `local://SITE`.
     #[serde(default)]
@@ -121,16 +128,16 @@ pub(super) struct MeshTable {
     pub(super) advertise: Option<Advertise>,
     /// How long a node may serve from its cache without contact with the mesh. Only read when the
     /// mesh is formed.
-    #[schema(default = 10, minimum = 1, maximum = 60)]
-    pub(super) lease_seconds: Option<u64>,
+    #[schema(default = 10)]
+    pub(super) lease_seconds: Option<LeaseSeconds>,
     /// How long a node without a lease reuses a revalidation; at most the lease. Only read when the
     /// mesh is formed.
-    #[schema(default = 1, minimum = 1, maximum = 10)]
-    pub(super) recheck_seconds: Option<u64>,
+    #[schema(default = 1)]
+    pub(super) recheck_seconds: Option<RecheckSeconds>,
     /// Purge records in the mesh from which on the quota of each site applies. Set it on
     /// all voters.
-    #[schema(default = 3000000, minimum = 3000, maximum = 3000000)]
-    pub(super) purge_records: Option<usize>,
+    #[schema(default = 3000000)]
+    pub(super) purge_records: Option<PurgeRecords>,
     /// Newest protocol version to use with peers, for upgrades in two steps. Default: the newest.
     pub(super) protocol: Option<u16>,
 }
@@ -158,19 +165,19 @@ pub(super) struct HttpTable {
     pub(super) proxy_protocol: bool,
     /// Open connections of viewers.
     #[schema(default = 10000)]
-    pub(super) connections_max: Option<usize>,
+    pub(super) connections_max: Option<AtLeast<1>>,
     /// Open connections of one viewer address. Default: a tenth of `connections_max`.
-    pub(super) connections_per_viewer_max: Option<usize>,
+    pub(super) connections_per_viewer_max: Option<AtLeast<1>>,
     /// Concurrent cache misses of one viewer address at one site. Further ones wait.
-    #[schema(default = 128, minimum = 1)]
-    pub(super) fetches_per_viewer_max: Option<usize>,
+    #[schema(default = 128)]
+    pub(super) fetches_per_viewer_max: Option<AtLeast<1>>,
     /// Event streams, long polls and long downloads of one viewer address, in addition to its
     /// fetches.
-    #[schema(default = 256, minimum = 1)]
-    pub(super) streams_per_viewer_max: Option<usize>,
+    #[schema(default = 256)]
+    pub(super) streams_per_viewer_max: Option<AtLeast<1>>,
     /// How long running responses may take to finish at a stop or restart.
     #[schema(default = 30)]
-    pub(super) drain_seconds: Option<u64>,
+    pub(super) drain_seconds: Option<WaitSeconds>,
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -180,7 +187,7 @@ pub(super) struct HttpsTable {
     #[schema(value_type = Option<String>)]
     pub(super) listen: Option<SocketAddr>,
     /// The port that viewers connect to, if not that of `listen`.
-    pub(super) public_port: Option<u16>,
+    pub(super) public_port: Option<Bounded<1, 65_535>>,
     /// Program that sets DNS records for ACME challenges, which wildcard certificates need.
     #[schema(value_type = Option<String>)]
     pub(super) dns_hook: Option<PathBuf>,

@@ -1,8 +1,13 @@
 //! `[raft]` in a node's file: the timings of the Raft group.
 
-use anyhow::bail;
+use std::time::Duration;
+
+use model::Bounded;
+use model::misfit::Misfit;
 use serde::Deserialize;
 use utoipa::ToSchema;
+
+use super::file::WaitSeconds;
 
 /// The timeouts of the Raft group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum, ToSchema)]
@@ -24,16 +29,21 @@ pub(super) struct RaftTable {
     pub(super) distance: Option<Distance>,
     /// How long a voter must be dead before it is replaced.
     #[schema(default = 30)]
-    pub(super) gone_after_seconds: Option<u64>,
+    gone_after_seconds: Option<WaitSeconds>,
     /// Log entries between two snapshots.
-    #[schema(default = 5000, minimum = 100, maximum = 1000000)]
-    snapshot_every_entries: Option<u64>,
+    #[schema(default = 5000)]
+    snapshot_every_entries: Option<Bounded<100, 1_000_000>>,
 }
 
-pub(super) fn entries_between_snapshots(given: &RaftTable) -> anyhow::Result<u64> {
-    let entries = given.snapshot_every_entries.unwrap_or(5_000);
-    if !(100..=1_000_000).contains(&entries) {
-        bail!("raft.snapshot_every_entries: {entries} given, expected 100 to 1000000");
+impl RaftTable {
+    pub(super) fn gone_after(&self, warnings: &mut Vec<String>) -> Duration {
+        let given =
+            self.gone_after_seconds.and_then(|it| it.or_warn("raft.gone_after_seconds", warnings));
+        Duration::from_secs(given.unwrap_or(30))
     }
-    Ok(entries)
+
+    pub(super) fn entries_between_snapshots(&self) -> Result<u64, Misfit> {
+        self.snapshot_every_entries
+            .map_or(Ok(5_000), |it| it.checked("raft.snapshot_every_entries"))
+    }
 }

@@ -5,14 +5,12 @@ use std::net::{IpAddr, SocketAddr};
 
 use anyhow::{Context, bail, ensure};
 use dns::Zone;
+use model::bounded::AtLeast;
 use model::limits::routing::EDGE_ADDRESSES_MAX;
-use model::{Host, PriceClass};
+use model::{Bounded, Host, PriceClass};
 use placement::routing::{Place, Terms};
 use serde::Deserialize;
 use utoipa::ToSchema;
-
-/// What an answer may be valid for, in seconds. Longer, and viewers would stay with a dead edge.
-const TTL: std::ops::RangeInclusive<u32> = 1..=3_600;
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -24,8 +22,7 @@ pub(super) struct RoutingTable {
     #[schema(default = 100)]
     price_class: Option<EdgeClass>,
     /// Bandwidth of the uplink. Without it, only connections count as load.
-    #[schema(minimum = 1)]
-    uplink_mbps: Option<u64>,
+    uplink_mbps: Option<AtLeast<1>>,
     /// Weights of the costs by which edges are ranked. Default: `{ as_path = 0.3, latency = 0.4,
     /// capacity = 0.2, health = 0.1 }`.
     weights: Option<WeightsTable>,
@@ -69,8 +66,9 @@ pub(super) struct DnsTable {
     #[schema(max_items = 8)]
     nameservers: Vec<String>,
     /// TTL of the answers.
-    #[schema(default = 20, minimum = 1, maximum = 3600)]
-    ttl_seconds: Option<u32>,
+    #[schema(default = 20)]
+    // With a longer one, viewers would stay with a dead edge.
+    ttl_seconds: Option<Bounded<1, 3_600>>,
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -133,14 +131,14 @@ impl RoutingTable {
             EdgeClass::Word(word) => word,
         });
         let class = class.as_deref().unwrap_or("100").parse();
-        if self.uplink_mbps == Some(0) {
-            bail!("routing.uplink_mbps: 0 given, expected what the uplink can send");
-        }
         Ok(RoutingSettings {
             addresses,
             location: self.location,
             price_class: class.context("routing.price_class")?,
-            uplink_mbps: self.uplink_mbps,
+            uplink_mbps: self
+                .uplink_mbps
+                .map(|it| it.checked("routing.uplink_mbps"))
+                .transpose()?,
             weights: self.weights.map_or(Ok(Terms::WEIGHTS), WeightsTable::weights)?,
         })
     }
@@ -162,11 +160,7 @@ impl DnsTable {
     /// Checks the table.
     pub(super) fn settings(self) -> anyhow::Result<DnsSettings> {
         let DnsTable { listen, zone, nameservers, ttl_seconds } = self;
-        let ttl = ttl_seconds.unwrap_or(20);
-        if !TTL.contains(&ttl) {
-            let (min, max) = TTL.into_inner();
-            bail!("dns.ttl_seconds: {ttl} given, expected {min} to {max}");
-        }
+        let ttl = ttl_seconds.map_or(Ok(20), |it| it.checked("dns.ttl_seconds"))?;
         let known = Zone::new(zone.as_str(), &nameservers, ttl);
         let (names, name_servers) =
             (model::Zone { name: zone, ttl_seconds: ttl }, nameservers.len());

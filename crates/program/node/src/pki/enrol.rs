@@ -53,7 +53,7 @@ pub(crate) async fn run(config: &Config) -> anyhow::Result<()> {
     let Some(secret_file) = &config.join_secret_file else { return Ok(()) };
     JoinSecret::read(secret_file)?;
     let Config { data_dir, tls_dir, name, .. } = config;
-    directory::create(data_dir)?;
+    directory::create_marked(data_dir)?;
     let is_new = MemberFile::read(data_dir)?.is_none() && directory::read(data_dir)?.is_none();
     let may_form = config.bootstrap && is_new;
     let has_certificate = has_certificate(config)?;

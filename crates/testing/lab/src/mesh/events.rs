@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use control::{Command, Tentative};
 use model::{CachePolicy, Effect, Invalidation, LogPosition, Purging, Scope, Tag};
+use policy::rules::purges;
 use serde_json::Value;
 use serve::Search;
 
@@ -100,6 +101,18 @@ impl Lab {
         let position = self.log_purge(path);
         self.catch_up_all();
         position
+    }
+
+    /// Purges `path` with all that an operator's command adds to it, and applies that on all nodes.
+    pub fn purge_as_operator(&self, path: &str) {
+        let state = self.nodes.values().next().unwrap().world.ledger.state().clone();
+        let distribution = DISTRIBUTION.parse().unwrap();
+        let site = state.distribution(&distribution).map(AsRef::as_ref);
+        let given = Scope::parse(path).unwrap();
+        let implied = purges::implied(site, &given);
+        let scopes = [purges::widened(site, given)].into_iter().chain(implied).collect();
+        self.log(Command::Invalidate(Invalidation { distribution, scopes, effect: Effect::Hard }));
+        self.catch_up_all();
     }
 
     /// Purges `path` in the log, but applies it on no node.

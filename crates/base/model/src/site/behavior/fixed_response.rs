@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::field::FieldValue;
 
 /// The response to every request that a behavior covers. No origin and no cache is asked.
@@ -12,7 +13,8 @@ use crate::field::FieldValue;
 pub struct FixedResponse {
     /// Its status.
     #[serde(default = "ok")]
-    #[cfg_attr(feature = "schema", schema(default = ok, minimum = 200, maximum = 599))]
+    #[serde(deserialize_with = "bounds::Status::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::Status, default = ok))]
     pub response_code: u16,
     /// Its `Content-Type`.
     #[serde(default = "plain_text")]

@@ -1,5 +1,5 @@
 //! One row for each key of a distribution, a behavior and an origin. The parent module explains the
-//! columns.
+//! columns, and `access` has three more.
 //!
 //! `apply` reads the columns `copies` and `rollout`, and stores the first key that cannot be staged
 //! in its refusal. So a change of these answers, or of the order of `AtOnce` rows, changes the
@@ -80,6 +80,7 @@ classify! {
     cloudfront_headers:     Salted,               Staged, Blind(Responses),   Allowed;
     cloudfront_statuses:    Shared,               Staged, Shown,              Allowed;
     images:                 Keyed,                Staged, Blind(Responses),   Allowed;
+    nextjs_images:          Keyed,                Staged, Shown,              Allowed;
     versioned_files:        Shared,               Staged, Blind(Responses),   Allowed;
     keep_versioned_files_seconds: Shared,         Staged, Blind(Responses),   Allowed;
 }

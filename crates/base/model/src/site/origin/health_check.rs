@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::url::Path;
 
 /// A regular request to an origin. Few nodes send it, whatever the size of the mesh.
@@ -15,11 +16,13 @@ pub struct HealthCheck {
     pub path: Path,
     /// Seconds between two requests.
     #[serde(default = "interval")]
-    #[cfg_attr(feature = "schema", schema(default = interval, minimum = 1, maximum = 300))]
+    #[serde(deserialize_with = "bounds::CheckInterval::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::CheckInterval, default = interval))]
     pub interval_seconds: u32,
     /// Timeout for the response. By default, it is the interval, but from 2 to 10 seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 120))]
+    #[serde(deserialize_with = "bounds::OriginTimeout::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::OriginTimeout>))]
     pub timeout_seconds: Option<u32>,
 }
 

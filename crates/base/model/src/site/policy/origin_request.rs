@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Names;
+use crate::bounds;
 use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
 use crate::limits::REQUEST_BODY_BYTES_MAX;
@@ -26,7 +27,8 @@ pub struct OriginRequestPolicy {
     /// The cookies that the origin gets.
     pub cookies: Names,
     /// Largest request body in bytes; larger ones get a 413.
-    #[cfg_attr(feature = "schema", schema(maximum = 68_719_476_736_u64))]
+    #[serde(deserialize_with = "bounds::BodyBytes::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::BodyBytes))]
     pub body_bytes_max: u64,
     /// Whether the origin gets the viewer's `Host`, whatever its own `host` says.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::definition_name::DefinitionName;
 
 /// How many requests the whole mesh sends to a site's origins. Hits do not count.
@@ -10,7 +11,8 @@ use crate::definition_name::DefinitionName;
 #[serde(deny_unknown_fields)]
 pub struct OriginBudget {
     /// The rate.
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100_000))]
+    #[serde(deserialize_with = "bounds::BudgetRequests::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::BudgetRequests))]
     pub requests_per_second: u32,
     /// What unknown viewers get for a miss while the budget is used up.
     #[serde(default)]
@@ -36,10 +38,12 @@ pub enum Beyond {
 #[serde(default, deny_unknown_fields)]
 pub struct ChallengeSettings {
     /// Leading zero bits of the hash that a browser must find. Each doubles its work.
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 24))]
+    #[serde(deserialize_with = "bounds::DifficultyBits::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::DifficultyBits))]
     pub difficulty_bits: u32,
     /// How long a pass is valid.
-    #[cfg_attr(feature = "schema", schema(minimum = 60, maximum = 2_592_000))]
+    #[serde(deserialize_with = "bounds::PassSeconds::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::PassSeconds))]
     pub pass_seconds: u32,
     /// Whether a browser without scripts gets a pass by waiting for three seconds.
     pub without_scripts: bool,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounds;
 use crate::duration;
 use crate::field::FieldName;
 use crate::limits::rules::RATE_LIMIT_PERIOD_MAX;
@@ -16,7 +17,8 @@ use crate::name::{Invalid, checked_text};
 #[serde(deny_unknown_fields)]
 pub struct RateLimit {
     /// The number of requests.
-    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 50_000))]
+    #[serde(deserialize_with = "bounds::LimitRequests::read")]
+    #[cfg_attr(feature = "schema", schema(value_type = bounds::LimitRequests))]
     pub requests: u32,
     /// The period, such as `10s` or `1m`, up to `1d`.
     #[cfg_attr(feature = "schema", schema(value_type = String))]

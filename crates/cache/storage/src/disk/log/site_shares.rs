@@ -14,6 +14,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use model::DistributionName;
 
+use crate::disk::Records;
 use crate::disk::device::Device;
 use crate::disk::format::print;
 use crate::disk::log::Log;
@@ -141,7 +142,7 @@ impl<D: Device> Log<D> {
         if !self.unassigned.remove(&place) {
             return Ok(());
         }
-        let assigned = self.volume.visit_starts(place, |record| {
+        let assigned = self.volume.visit_starts(place, Records::Live, |record| {
             if let Some(site) = (self.site_of)(&record).and_then(|name| self.site(&name)) {
                 self.volume.places.assign(print(&record.key), &site);
             }

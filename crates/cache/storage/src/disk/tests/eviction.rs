@@ -62,7 +62,7 @@ fn erasing_reaches_the_device_and_the_bytes_of_evicted_records() {
         log.append(&record(5, 0, 500), None, Owned).unwrap();
         write(&mut log, 100..100 + later, Owned);
         platter.settle();
-        log.erase(5).unwrap();
+        log.erase(&[5].into(), None).unwrap();
         assert!(!platter.lock().safe.windows(16).any(|bytes| bytes == [5 * 31; 16]), "{later}");
     }
 }
@@ -77,7 +77,7 @@ fn erasing_reaches_a_segment_that_a_smaller_size_has_cut() {
     let mut log = open(BYTES as u64);
     (0..25).for_each(|_| assert!(log.append(&record(5, 0, 1_500), None, Owned).unwrap()));
     drop(log);
-    open(BYTES as u64 * 3 / 4 + 1_024).erase(5).unwrap();
+    open(BYTES as u64 * 3 / 4 + 1_024).erase(&[5].into(), None).unwrap();
     let file = std::fs::read(directory.path().join("objects")).unwrap();
     assert!(!file.windows(16).any(|bytes| bytes == [5 * 31; 16]));
 }

@@ -125,6 +125,7 @@ fn elaborate() -> Value {
     written["versioned_files"] = json!(true);
     written["keep_versioned_files_seconds"] = json!(60);
     written["images"] = json!(true);
+    written["nextjs_images"] = json!(false);
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");

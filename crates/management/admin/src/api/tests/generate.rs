@@ -1,10 +1,13 @@
 //! Generates the OpenAPI document from the routes and their types.
 
+use std::collections::BTreeMap;
+
 use http::Method;
+use model::bounded::SCHEMA_PREFIX;
 use model::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy};
 use utoipa::openapi::schema::{Schema, Type};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
-use utoipa::openapi::{PathItem, RefOr};
+use utoipa::openapi::{PathItem, Ref, RefOr};
 use utoipa::{Modify, OpenApi};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -48,10 +51,44 @@ pub(super) fn generate() -> String {
     let all = OpenApiRouter::with_openapi(Document::openapi()).merge(routes().documented);
     let mut document = all.into_openapi();
     if let Some(components) = &mut document.components {
+        inline_numbers(&mut components.schemas);
         components.schemas.values_mut().for_each(say_what_flags_are);
     }
     document.paths.paths.iter_mut().for_each(|(path, item)| say_rights(path, item));
     document.to_pretty_json().unwrap() + "\n"
+}
+
+/// Writes the bounds of each number at its key, where utoipa refers to a schema of their own.
+fn inline_numbers(schemas: &mut BTreeMap<String, RefOr<Schema>>) {
+    let numbers: BTreeMap<_, _> =
+        schemas.extract_if(.., |name, _| name.starts_with(SCHEMA_PREFIX)).collect();
+    let inlined = |reference: &Ref| {
+        let name = reference.ref_location.rsplit('/').next()?;
+        let RefOr::T(Schema::Object(number)) = numbers.get(name)? else { return None };
+        let mut number = number.clone();
+        number.description = Some(reference.description.clone());
+        number.default.clone_from(&reference.default);
+        Some(number)
+    };
+    let objects = schemas.values_mut().filter_map(|schema| match schema {
+        RefOr::T(Schema::Object(object)) => Some(object),
+        _ => None,
+    });
+    for property in objects.flat_map(|object| object.properties.values_mut()) {
+        let number = match &*property {
+            RefOr::Ref(reference) => inlined(reference),
+            RefOr::T(Schema::OneOf(optional)) => optional.items.iter().find_map(|item| {
+                let RefOr::Ref(reference) = item else { return None };
+                let mut number = inlined(reference)?;
+                number.schema_type = [Type::Integer, Type::Null].into_iter().collect();
+                Some(number)
+            }),
+            RefOr::T(_) => None,
+        };
+        if let Some(number) = number {
+            *property = number.into();
+        }
+    }
 }
 
 /// Documents that optional flags are false by default, unless their type says otherwise.

@@ -1,9 +1,10 @@
-//! Overwrites what this node's disks have of a URL, and of those that it was rewritten to.
+//! Overwrites what this node's disks have of some URLs, and of those that they were rewritten to.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::CacheBehavior;
+use model::{Attributes, CacheBehavior};
 use offload::spawn_blocking;
 use ports::Entry;
 use wire::caches::Urls;
@@ -11,7 +12,7 @@ use wire::caches::Urls;
 use crate::queries::Sources;
 use crate::system::host::Machine;
 
-/// How long the disks are searched for rewritten copies. They have no index by the viewer's URL.
+/// How long the disks are searched. They have no index by the viewer's URL, or by a prefix.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the number of records.
@@ -22,9 +23,11 @@ pub(super) async fn url(node: Arc<Sources>, urls: Urls) -> Result<u64, String> {
         move || forget(&node, &urls)
     };
     let (targets, is_complete) = spawn_blocking(search).await.map_err(|error| error.to_string())?;
-    let mut records = 0;
-    for target in [&urls].into_iter().chain(&targets) {
-        records += node.store.erase(target).await.map_err(|error| error.to_string())?;
+    let records = node.store.erase(&targets).await.map_err(|error| error.to_string())?;
+    if !is_complete && urls.is_prefix {
+        let reason = "its disks were not searched in time for the other queries of this path: \
+            erase those URLs one by one";
+        return Err(reason.to_owned());
     }
     // The node that asks knows where rules lead, but not where a function does.
     if !is_complete && has_function(&node, &urls) {
@@ -35,23 +38,30 @@ pub(super) async fn url(node: Arc<Sources>, urls: Urls) -> Result<u64, String> {
     Ok(records)
 }
 
-/// Frees the memory of what is purged or to be erased. Returns the URLs that `urls` was rewritten
-/// to, and whether these are all.
+/// Frees the memory of what is purged or to be erased. Returns the single URLs under which `urls`
+/// are stored, and whether these are all.
 fn forget(node: &Sources, urls: &Urls) -> (Vec<Urls>, bool) {
-    let mut targets: Vec<Urls> = Vec::new();
+    let mut targets = BTreeSet::new();
     let mut note = |entry: &Entry| {
-        let target = serve::rewritten_to(urls, entry).filter(|it| !targets.contains(it));
-        targets.extend(target);
-        false
+        let own = entry.attributes().filter(|url| urls.include(url));
+        let own = own.map(|url| (Some(url.host.clone()), url.path.to_string()));
+        targets
+            .extend(own.or_else(|| serve::rewritten_to(urls, entry).map(|it| (it.host, it.path))));
     };
-    serve::delete_if(&node.world, &mut note);
-    let deadline = Machine.now().plus(SEARCH_TIMEOUT);
-    let is_complete = node.store.visit_disks(|| Machine.now() >= deadline, &mut note);
     serve::delete_if(&node.world, |entry| {
-        serve::is_purged(&node.world, entry)
-            || entry.attributes().is_some_and(|url| targets.iter().any(|it| it.include(url)))
+        note(entry);
+        false
     });
-    (targets, is_complete)
+    let deadline = Machine.now().plus(SEARCH_TIMEOUT);
+    let is_complete = node.store.visit_all_records(|| Machine.now() >= deadline, &mut note);
+    let is_target =
+        |url: &Attributes| targets.contains(&(Some(url.host.clone()), url.path.to_string()));
+    serve::delete_if(&node.world, |entry| {
+        serve::is_purged(&node.world, entry) || entry.attributes().is_some_and(is_target)
+    });
+    targets.extend((!urls.is_prefix).then(|| (urls.host.clone(), urls.path.clone())));
+    let targets = targets.into_iter().map(|(host, path)| Urls { host, path, is_prefix: false });
+    (targets.collect(), is_complete)
 }
 
 fn has_function(node: &Sources, urls: &Urls) -> bool {

@@ -1,0 +1,33 @@
+//! What nodes must speak to read a part of a command. `wire` has the protocols themselves.
+
+/// The first protocol with [`Scope::Path`](crate::Scope::Path) and the key `nextjs_images`.
+pub const IMAGE_URLS_PROTOCOL: u16 = 7;
+
+/// Settings of earlier protocols are written whatever the members speak, as their releases did.
+const FIRST_ENFORCED: u16 = 5;
+
+/// A setting at which a node with an older protocol would stop applying the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Requirement {
+    /// The first protocol that knows it.
+    pub protocol: u16,
+    /// What an error calls it.
+    pub setting: String,
+}
+
+impl Requirement {
+    /// That of something that errors call `setting`.
+    pub fn new(protocol: u16, setting: &str) -> Requirement {
+        Requirement { protocol, setting: setting.to_owned() }
+    }
+
+    /// That of a key.
+    pub fn of_key(protocol: u16, key: &str) -> Requirement {
+        Requirement { protocol, setting: format!("the key {key}") }
+    }
+
+    /// Whether a command with it is refused beside older members.
+    pub fn is_enforced(&self) -> bool {
+        self.protocol >= FIRST_ENFORCED
+    }
+}

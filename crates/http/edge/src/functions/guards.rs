@@ -1,0 +1,112 @@
+//! The request functions of a request's other behaviors. Each runs on the URL that its behavior
+//! covers, and may refuse the viewer in two ways: with a response, or by sending it elsewhere.
+
+use std::sync::Arc;
+
+use http::StatusCode;
+use http::header::{LOCATION, SET_COOKIE};
+use model::{Attributes, DefinitionName, Path};
+use policy::{OtherBehavior, Relation, is_same_page};
+use ports::Account;
+use ports::resolved::{Detour, Resolved};
+use serve::{Refusal, Response, RuleAnswer};
+
+use super::run;
+use crate::Edge;
+use crate::request::ViewerRequest;
+
+/// Calls of one function, which may correct the case, the final slash and the index file in turn.
+const CALLS_MAX: usize = 4;
+
+/// What such a function has done.
+enum Verdict {
+    /// It has at most changed headers, the query, or the spelling of the path.
+    Admits,
+    Answers(Response),
+    /// It has chosen another page or origin.
+    Rewrites(Resolved),
+}
+
+/// Runs each function once, and last the request's `own`. Returns the response, if one answers.
+pub(super) async fn run_all(
+    edge: &Arc<Edge>,
+    own: Option<DefinitionName>,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<Response>, Refusal> {
+    let mut guards: Vec<(DefinitionName, OtherBehavior)> = Vec::new();
+    for (other, behavior) in request.others() {
+        let is_new =
+            |name: &&_| Some(*name) != own.as_ref() && guards.iter().all(|it| it.0 != **name);
+        let name = behavior.request_function().filter(is_new).cloned();
+        guards.extend(name.map(|name| (name, other.clone())));
+    }
+    let before = request.resolved.clone();
+    let mut rewrites = Vec::new();
+    for (name, other) in &guards {
+        let verdict = ask(edge, name, other, request, account).await;
+        request.resolved = before.clone();
+        account.note(&before);
+        match verdict? {
+            Verdict::Answers(response) => return Ok(Some(response)),
+            // A rule has chosen where that request goes.
+            Verdict::Rewrites(_) if other.relation == Relation::BeforeRewrite => {}
+            Verdict::Rewrites(resolved) => rewrites.push(resolved),
+            Verdict::Admits => {}
+        }
+    }
+    if let Some(name) = own
+        && let Some(response) = run(edge, name, request, account).await?
+    {
+        return Ok(Some(response));
+    }
+    let Some(resolved) = rewrites.pop() else { return Ok(None) };
+    // Either rewrite may be a refusal, which the other would undo.
+    if !rewrites.is_empty() || leads_elsewhere(&before.asked.path, &request.resolved) {
+        let reason = "this path has several readings, which functions send to different places";
+        return Err(RuleAnswer::new(StatusCode::BAD_REQUEST, "ambiguous-path", reason).into());
+    }
+    let earlier = Vec::from_iter(resolved.earlier_paths().cloned());
+    request.resolved = resolved.rewritten_from(&before).with_other_urls(earlier);
+    account.note(&request.resolved);
+    Ok(None)
+}
+
+/// Follows the redirects that only correct the URL, since the function may check the viewer there.
+async fn ask(
+    edge: &Arc<Edge>,
+    name: &DefinitionName,
+    other: &OtherBehavior,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Verdict, Refusal> {
+    let mut path = request.url_of(other);
+    let mut calls = 0;
+    loop {
+        let Resolved { distribution, asked, .. } = &request.resolved;
+        let asked = Arc::new(Attributes { path: path.clone(), ..Attributes::clone(asked) });
+        let detour = Detour::along(distribution.behavior_at(other.place), None);
+        let covered = Resolved::by(distribution.clone(), asked, detour);
+        request.resolved = covered.map_err(|_| Refusal::Target)?;
+        let Some(mut response) = run(edge, name.clone(), request, account).await? else {
+            return Ok(match leads_elsewhere(&path, &request.resolved) {
+                true => Verdict::Rewrites(request.resolved.clone()),
+                false => Verdict::Admits,
+            });
+        };
+        calls += 1;
+        let may_follow = response.status.is_redirection() && calls < CALLS_MAX;
+        let headers = response.headers.unpacked();
+        let location = headers.get(LOCATION).and_then(|it| it.to_str().ok());
+        let location = location.filter(|_| may_follow && !headers.contains_key(SET_COOKIE));
+        match location.and_then(|it| other.correction(it, &request.sent.host, path.query())) {
+            Some(corrected) => path = corrected,
+            None => return Ok(Verdict::Answers(response)),
+        }
+        account.detail = None;
+    }
+}
+
+fn leads_elsewhere(before: &Path, now: &Resolved) -> bool {
+    !is_same_page(before, &now.asked.path) || now.detour().is_some_and(Detour::has_origin)
+}

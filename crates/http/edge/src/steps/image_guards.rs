@@ -1,0 +1,63 @@
+//! The guards of the image that `/_next/image` names, if the origin answers that URL. Its optimizer
+//! knows nothing of them, so the source takes the steps that refuse, as the same viewer's request.
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use serve::Refusal;
+
+use super::actions::refuse;
+use super::{Context, Flow, Progress};
+use crate::decision::Decision;
+use crate::request::{Kind, SentUrl, ViewerRequest};
+
+/// Needs the I/O of the source's guards.
+pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
+    let check = async move {
+        let Some(image) = &mut cx.progress.image_source else { return Flow::Continue(()) };
+        let outer = &mut *cx.request;
+        let mut source = Box::new(ViewerRequest {
+            allowed_io: outer.allowed_io,
+            port: outer.port,
+            handshake: outer.handshake.clone(),
+            channel: outer.channel,
+            viewer: outer.viewer,
+            sent: SentUrl { host: outer.sent.host.clone(), target: image.target.clone() },
+            headers: outer.headers.clone(),
+            ..ViewerRequest::internal(Kind::ImageSource, image.resolved.clone(), outer.scheme)
+        });
+        cx.account.explain(|| format!("checks the guards of {}", image.resolved.asked.path));
+        let mut progress = Progress::default();
+        let decision = Context::new(cx.edge, &mut source, cx.account, &mut progress).decide().await;
+        cx.account.note(&outer.resolved);
+        if image.resolved.asked.path.query().is_some() {
+            // Logs would not find a token in its encoded form.
+            cx.account.note_path(&source.resolved);
+        }
+        if !matches!(decision, Decision::Pass(_)) {
+            cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
+            return Flow::Break(decision);
+        }
+        // The credentials that opened the source stay at the edge, as they would at its own URL.
+        if let (Some(own), Some(met)) = (&mut outer.rule_effects, source.rule_effects) {
+            let rules = &outer.resolved.distribution.rules;
+            let is_new =
+                |index: &usize| rules[*index].auth().is_some() && !own.applied.contains(index);
+            let authenticated: Vec<_> = met.applied.into_iter().filter(is_new).collect();
+            own.applied.extend(authenticated);
+            own.has_credentials |= met.has_credentials;
+        }
+        let named = std::mem::replace(&mut image.resolved, source.resolved);
+        let admitted = &image.resolved.asked.path;
+        // A guard may refuse by a rewrite, as to a placeholder, so the origin gets the new path.
+        if admitted.without_query() != named.asked.path.without_query() {
+            let url = policy::image::with_source(&outer.resolved.asked.path, admitted);
+            let Some(resolved) = url.and_then(|url| outer.resolved.beside(url)) else {
+                return refuse(Refusal::Target);
+            };
+            outer.resolved = resolved.rewritten_from(&outer.resolved);
+            cx.account.note(&outer.resolved);
+        }
+        Flow::Continue(())
+    };
+    check.boxed()
+}

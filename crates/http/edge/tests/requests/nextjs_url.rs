@@ -1,0 +1,77 @@
+//! Who answers `/_next/image`: the edge, or the origin after the guards of the source.
+
+use http::Version;
+use lab::{Ask, Lab, Reply};
+use serde_json::{Value, json};
+
+const URL: &str = "/_next/image?url=%2Fa.jpg&w=64";
+
+fn lab(mut keys: Value) -> Lab {
+    keys["images"] = true.into();
+    let lab = Lab::with_keys(keys, json!({}));
+    lab.origin
+        .otherwise(|_| Reply::new("cache-control:public, max-age=60|content-type:image/jpeg", "a"));
+    lab
+}
+
+#[test]
+fn edge_does_not_answer_behind_a_proxy_unless_the_key_says_so() {
+    type Change = fn(Ask) -> Ask;
+    let requests: [(Change, bool); 5] = [
+        (|it| it, true),
+        (|it| it.in_version(Version::HTTP_2), true),
+        (|it| it.in_version(Version::HTTP_10), false),
+        (|it| it.with("x-forwarded-for:192.0.2.9"), false),
+        (|it| it.with("via:1.1 proxy|connection:via"), false),
+    ];
+    for key in [None, Some(true), Some(false)] {
+        for (at, (send, is_direct)) in requests.into_iter().enumerate() {
+            let lab = lab(json!({ "nextjs_images": key }));
+            assert_eq!(lab.ask("e1", send(Ask::get(URL))).status(), 200);
+            let expected = if key.unwrap_or(is_direct) { "/a.jpg" } else { URL };
+            assert_eq!(lab.origin.seen()[0].target, expected, "{key:?}, request {at}");
+        }
+    }
+}
+
+#[test]
+fn request_for_the_origins_optimizer_counts_once_and_keeps_the_password_at_the_edge() {
+    let users = json!({ "users": { "ann": "{SHA}UWuXg/ylF+7L0dBk2i0WUxCxl1k=" } });
+    let rules = json!([
+        { "rate_limit": { "requests": 3, "per": "1m" } },
+        { "when": { "path": "/a.jpg" }, "basic_auth": users },
+    ]);
+    let lab = lab(json!({ "nextjs_images": false, "rules": rules }));
+    let status = |headers| lab.ask("e1", Ask::get(URL).with(headers)).status();
+    let password = "authorization:Basic YW5uOmdvb2Q=";
+    assert_eq!([password, "", password, password].map(status), [200, 401, 200, 429]);
+    assert!(lab.origin.seen().iter().all(|it| !it.headers.contains_key("authorization")));
+}
+
+#[test]
+fn second_source_is_refused() {
+    let lab = lab(json!({ "nextjs_images": false }));
+    assert_eq!(lab.get("e1", "/_next/image?url=/a.jpg&url=/b.jpg").status(), 400);
+}
+
+#[test]
+fn origins_optimizer_gets_the_source_that_a_guard_has_rewritten() {
+    let when = json!({ "path": "/a.jpg", "not": { "header": { "x-paid": "1" } } });
+    let rules = json!([{ "when": when, "rewrite": "/locked.jpg" }]);
+    let lab = lab(json!({ "nextjs_images": false, "rules": rules }));
+    for headers in ["x-paid:1", ""] {
+        assert_eq!(lab.ask("e1", Ask::get(URL).with(headers)).status(), 200);
+    }
+    let targets = Vec::from_iter(lab.origin.seen().into_iter().map(|it| it.target));
+    assert_eq!(targets, [URL, "/_next/image?url=%2Flocked.jpg&w=64"]);
+}
+
+#[test]
+fn purge_of_a_source_with_a_query_covers_what_the_origins_optimizer_has_sent() {
+    let lab = lab(json!({ "nextjs_images": false }));
+    let get = || lab.get("e1", "/_next/image?url=/avatar%3Fid%3D2&w=64").header("x-cache");
+    get();
+    assert_eq!(get(), "Hit from shoal");
+    lab.purge_as_operator("/avatar?id=2");
+    assert_eq!(get(), "Miss from shoal");
+}
