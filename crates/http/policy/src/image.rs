@@ -12,7 +12,7 @@ use model::{Host, Path};
 use crate::encoding::weight_of;
 use crate::{accept, behavior};
 
-pub use nextjs::{NextjsUrl, nextjs_url, with_source};
+pub use nextjs::{NextjsUrl, nextjs_url};
 pub use parameters::BadParameter;
 use parameters::Parameters;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::StatusCode;
 use http::header::{LOCATION, SET_COOKIE};
 use model::{Attributes, DefinitionName, Path};
-use policy::{OtherBehavior, Relation, is_same_page};
+use policy::{OtherBehavior, is_same_page};
 use ports::Account;
 use ports::resolved::{Detour, Resolved};
 use serve::{Refusal, Response, RuleAnswer};
@@ -49,10 +49,8 @@ pub(super) async fn run_all(
         account.note(&before);
         match verdict? {
             Verdict::Answers(response) => return Ok(Some(response)),
-            // A rule has chosen where that request goes.
-            Verdict::Rewrites(_) if other.relation == Relation::BeforeRewrite => {}
-            Verdict::Rewrites(resolved) => rewrites.push(resolved),
-            Verdict::Admits => {}
+            Verdict::Rewrites(to) if other.replaces(request.site()) => rewrites.push(to),
+            Verdict::Rewrites(_) | Verdict::Admits => {}
         }
     }
     if let Some(name) = own

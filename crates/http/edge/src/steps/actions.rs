@@ -305,10 +305,8 @@ pub(super) fn other_urls(cx: &mut Context<'_>) -> Flow {
     let resolved = &cx.request.resolved;
     let mut urls = usual_spellings(&resolved.kept.path);
     if let Some(source) = &cx.progress.image_source {
-        for path in [&source.resolved.kept.path].into_iter().chain(source.resolved.viewer_path()) {
-            urls.push(path.clone());
-            urls.extend(usual_spellings(path));
-        }
+        urls.push(source.resolved.kept.path.clone());
+        urls.extend(usual_spellings(&source.resolved.kept.path));
     }
     if resolved.has_other_urls() {
         urls.extend(resolved.earlier_paths().flat_map(usual_spellings));

@@ -3,7 +3,9 @@
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use serve::Refusal;
+use http::StatusCode;
+use ports::resolved::{Detour, Resolved};
+use serve::RuleAnswer;
 
 use super::actions::refuse;
 use super::{Context, Flow, Progress};
@@ -37,6 +39,11 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
             cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
             return Flow::Break(decision);
         }
+        if is_diverted(&source, &image.resolved, outer) {
+            let reason = "a rule or function sends the source elsewhere, which the origin does not \
+                          know: the site needs nextjs_images = true";
+            return refuse(RuleAnswer::new(StatusCode::FORBIDDEN, "image-source", reason).into());
+        }
         // The credentials that opened the source stay at the edge, as they would at its own URL.
         if let (Some(own), Some(met)) = (&mut outer.rule_effects, source.rule_effects) {
             let rules = &outer.resolved.distribution.rules;
@@ -46,18 +53,18 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
             own.applied.extend(authenticated);
             own.has_credentials |= met.has_credentials;
         }
-        let named = std::mem::replace(&mut image.resolved, source.resolved);
-        let admitted = &image.resolved.asked.path;
-        // A guard may refuse by a rewrite, as to a placeholder, so the origin gets the new path.
-        if admitted.without_query() != named.asked.path.without_query() {
-            let url = policy::image::with_source(&outer.resolved.asked.path, admitted);
-            let Some(resolved) = url.and_then(|url| outer.resolved.beside(url)) else {
-                return refuse(Refusal::Target);
-            };
-            outer.resolved = resolved.rewritten_from(&outer.resolved);
-            cx.account.note(&outer.resolved);
-        }
+        image.resolved = source.resolved;
         Flow::Continue(())
     };
     check.boxed()
+}
+
+/// Whether `source` has got another path than it was `named` with, or another origin than the
+/// `outer` request gets. That may be a refusal, as with a placeholder for strangers.
+fn is_diverted(source: &ViewerRequest, named: &Resolved, outer: &ViewerRequest) -> bool {
+    let rule = |request: &ViewerRequest| request.rule_effects.as_ref()?.origin;
+    let has_same_function = source.resolved.place() == outer.resolved.place();
+    source.resolved.asked.path.without_query() != named.asked.path.without_query()
+        || rule(source).is_some_and(|index| Some(index) != rule(outer))
+        || source.resolved.detour().is_some_and(Detour::has_origin) && !has_same_function
 }

@@ -55,15 +55,13 @@ fn second_source_is_refused() {
 }
 
 #[test]
-fn origins_optimizer_gets_the_source_that_a_guard_has_rewritten() {
+fn source_that_a_guard_sends_elsewhere_is_refused() {
     let when = json!({ "path": "/a.jpg", "not": { "header": { "x-paid": "1" } } });
-    let rules = json!([{ "when": when, "rewrite": "/locked.jpg" }]);
-    let lab = lab(json!({ "nextjs_images": false, "rules": rules }));
-    for headers in ["x-paid:1", ""] {
-        assert_eq!(lab.ask("e1", Ask::get(URL).with(headers)).status(), 200);
+    for (key, value) in [("rewrite", "/locked.jpg"), ("origin", "main")] {
+        let lab = lab(json!({ "nextjs_images": false, "rules": [{ "when": when, key: value }] }));
+        let status = |headers| lab.ask("e1", Ask::get(URL).with(headers)).status();
+        assert_eq!(["x-paid:1", ""].map(status), [200, 403], "{key}");
     }
-    let targets = Vec::from_iter(lab.origin.seen().into_iter().map(|it| it.target));
-    assert_eq!(targets, [URL, "/_next/image?url=%2Flocked.jpg&w=64"]);
 }
 
 #[test]

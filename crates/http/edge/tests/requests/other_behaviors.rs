@@ -56,6 +56,15 @@ fn function_that_refuses_by_a_rewrite_or_after_a_redirect_holds_for_other_spelli
 }
 
 #[test]
+fn rewrite_of_an_index_file_holds_for_its_directory_unless_it_is_for_all_html_files() {
+    for (pattern, expected) in [("/staff/index.html", "/login"), ("*.html", "/staff/")] {
+        let html = json!({ "path_pattern": pattern, "functions": { "viewer_request": "own" } });
+        let lab = lab(json!({ "cache_behaviors": [html] }));
+        assert_eq!(lab.ask("e1", Ask::get("/staff/").with("x-rewrite:/login")).body(), expected);
+    }
+}
+
+#[test]
 fn fixed_page_hides_the_file_under_every_spelling() {
     let lab =
         lab(json!({ "cache_behaviors": [{ "path_pattern": "/soon/*", "fixed_response": {} }] }));

@@ -77,23 +77,26 @@ impl OtherBehavior {
 
     /// Its fixed response, if the request gets that.
     pub fn fixed_response<'a>(&self, site: &'a Distribution) -> Option<&'a FixedResponse> {
-        let behavior = site.behavior_at(self.place);
-        let fixed = behavior.fixed_response.as_ref()?;
+        let fixed = site.behavior_at(self.place).fixed_response.as_ref()?;
+        // A redirect may lead to the very URL that was requested.
+        let is_redirect = (300..400).contains(&fixed.response_code);
+        let applies = self.relation == Relation::Spelling || !is_redirect && self.replaces(site);
+        applies.then_some(fixed)
+    }
+
+    /// Whether other content that it has for its path replaces that of the request.
+    pub fn replaces(&self, site: &Distribution) -> bool {
         let is_for_any_index = |pattern: &PathPattern| {
             let file = percent::decode(self.path.as_str().as_bytes());
             readings::is_for_any_index(&file, |path| covers_loosely(pattern, path))
         };
-        // A redirect may lead to the very URL that was requested.
-        let is_redirect = (300..400).contains(&fixed.response_code);
-        let applies = match self.relation {
-            Relation::Spelling => true,
-            Relation::Similar => !is_redirect,
+        match self.relation {
+            Relation::Spelling | Relation::Similar => true,
             Relation::IndexFile => {
-                !is_redirect && !behavior.path_pattern.iter().any(is_for_any_index)
+                !site.behavior_at(self.place).path_pattern.iter().any(is_for_any_index)
             }
             Relation::BeforeRewrite => false,
-        };
-        applies.then_some(fixed)
+        }
     }
 
     /// The target of its function's redirect to `location`, if that only corrects the case, the

@@ -39,17 +39,6 @@ pub fn nextjs_url(path: &Path) -> Option<NextjsUrl> {
     targets.iter().any(|it| it.starts_with('/')).then_some(NextjsUrl { source, is_exact })
 }
 
-/// The same URL of Next.js's optimizer with another `source`; `None` if that is too long.
-pub fn with_source(path: &Path, source: &Path) -> Option<Path> {
-    let is_url = |pair: &&str| {
-        pair.split_once('=').is_some_and(|(name, _)| percent::decode(name.as_bytes()) == b"url")
-    };
-    let others = path.query()?.split('&').filter(|pair| !is_url(pair));
-    let url = format!("url={}", percent::component(source.as_str()));
-    let query = Vec::from_iter([url.as_str()].into_iter().chain(others)).join("&");
-    Path::parse(&format!("{}?{query}", path.without_query())).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
