@@ -13,6 +13,7 @@ mod admission;
 mod blocks;
 mod content;
 mod device;
+mod failures;
 mod format;
 pub mod fuzzing;
 mod history;
@@ -47,6 +48,7 @@ use admission::Admission;
 use content::Context;
 pub(crate) use content::{SEVERAL_PATHS, has_url, url_mark};
 use device::CacheFile;
+use failures::{Failure, Failures};
 use format::{Row, print};
 use reader::Room;
 pub(crate) use shares::Shares;
@@ -56,7 +58,7 @@ use volume::{InMemory, Volume};
 pub(crate) use writer::{Erasure, Occasion};
 use writer::{Offer, PAUSE_BYTES_MAX, Work};
 
-/// How long a disk that failed or was slow is left alone.
+/// How long a disk that keeps failing is left alone.
 const REST: Duration = Duration::from_secs(5);
 /// How long a disk does not count as capacity after it could not be opened or written. It is much
 /// longer than [`REST`], so that keys do not move back and forth between nodes.
@@ -94,6 +96,7 @@ struct Shared {
     eviction_ages: Mutex<[MeanAge; 2]>,
     condition: Mutex<Condition>,
     failed_at: Mutex<Option<Moment>>,
+    failed_reads: Mutex<Failures>,
     /// Until then it is not read, in nanoseconds.
     rests_until: AtomicU64,
     queued_bytes: AtomicU64,
@@ -122,6 +125,7 @@ impl Disk {
             eviction_ages: Mutex::default(),
             condition: Mutex::new(Condition::Loading),
             failed_at: Mutex::default(),
+            failed_reads: Mutex::default(),
             rests_until: AtomicU64::new(0),
             queued_bytes: AtomicU64::new(0),
             queued_bytes_max,
@@ -450,6 +454,21 @@ impl Shared {
     fn rests(&self) -> bool {
         let until = self.rests_until.load(Relaxed);
         until > 0 && self.context.host.now() < Moment::at(Duration::from_nanos(until))
+    }
+
+    fn has_just_failed(&self, key: &CacheKey) -> bool {
+        lock(&self.failed_reads).has(print(key), self.context.host.now())
+    }
+
+    /// Notes a read that was given up.
+    fn note_failure(&self, key: &CacheKey, reason: String) {
+        let failure = lock(&self.failed_reads).add(print(key), self.context.host.now());
+        let directory = self.options.directory.display();
+        match failure {
+            Failure::Counted => {}
+            Failure::Single => tracing::warn!(%directory, reason, "a read of the cache failed"),
+            Failure::Persistent => self.rest(format!("reads keep failing: {reason}")),
+        }
     }
 
     /// Leaves the disk alone for a while.

@@ -79,22 +79,22 @@ impl Disk {
         bytes: u64,
         read: impl FnOnce(&Volume<CacheFile>) -> io::Result<Option<T>> + Send + 'static,
     ) -> Option<T> {
-        let volume = self.shared.volume.load_full()?;
+        let volume =
+            self.shared.volume.load_full().filter(|_| !self.shared.has_just_failed(&key))?;
         let patience = PATIENCE + PATIENCE_PER_MIB * (bytes >> 20) as u32;
         let room = timeout(patience, self.room.take(bytes)).await.ok()??;
         let reading = spawn_blocking(move || (read(&volume), room));
-        match timeout(patience, reading).await {
+        let reason = match timeout(patience, reading).await {
             Ok(Ok((Ok(found), _room))) => return found,
             Ok(Ok((Err(error), _))) => {
-                // A part of the disk that is damaged must not cost a pause each time.
+                // A part of the disk that is damaged must not fail each time.
                 self.forget(&key);
-                self.shared.rest(format!("cannot read: {error}"));
+                format!("cannot read: {error}")
             }
-            Ok(Err(ended)) => self.shared.rest(format!("cannot read: {ended}")),
-            Err(_) => {
-                self.shared.rest(format!("a read took more than {} ms", patience.as_millis()))
-            }
-        }
+            Ok(Err(ended)) => format!("cannot read: {ended}"),
+            Err(_) => format!("a read took more than {} ms", patience.as_millis()),
+        };
+        self.shared.note_failure(&key, reason);
         None
     }
 
