@@ -2,13 +2,14 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use local::Origin;
 
 use crate::cluster::program::shoal;
 use crate::cluster::serve_process::{ServeProcess, free_address};
-use crate::cluster::stage::{get, turn};
+use crate::cluster::stage::{get, get_from, turn};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn flags_are_saved_once_valid_and_do_not_undo_edits() -> Result<()> {
@@ -89,4 +90,21 @@ async fn only_a_changed_origin_flag_changes_the_site() -> Result<()> {
     node.start(&to_second).await?;
     ensure!(get(node.http, "/deleted").await?.status == 421);
     node.stop().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_start_is_ready_only_once_the_site_answers() -> Result<()> {
+    let (_turn, home, origin) = (turn().await?, tempfile::tempdir()?, Origin::start().await?);
+    let mut node = ServeProcess::new(&home.path().join("node"))?;
+    let flags = format!("--origin=http://{} {}", origin.address, node.ports());
+    let (admin, http) = (node.admin, node.http);
+    let first_response = async {
+        while !get_from(admin, "localhost", "/readyz").await.is_ok_and(|it| it.status == 200) {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+        get(http, "/").await
+    };
+    let (_, response) = tokio::try_join!(node.start(&flags), first_response)?;
+    ensure!(response.status == 200, "{}", response.status);
+    Ok(())
 }

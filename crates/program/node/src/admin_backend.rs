@@ -30,6 +30,7 @@ use wire::enrol::{Short, SigningKey};
 use wire::gossip::{Canary, Facts};
 
 use crate::cluster::foundation::Foundation;
+use crate::config::{Config, FirstSite};
 use crate::lifecycle::control::Control;
 use crate::mesh::directory::Directory;
 use crate::pki::renewal::Papers;
@@ -48,10 +49,12 @@ struct Backend {
     me: Member,
     /// When it was first found to have caught up with the log.
     caught_up_at: std::sync::OnceLock<model::Moment>,
+    first_site: FirstSite,
 }
 
 /// The management layer of this node.
 pub(crate) fn manager(
+    config: &Config,
     foundation: &Foundation,
     services: Arc<Services>,
     control: Arc<Control>,
@@ -64,6 +67,7 @@ pub(crate) fn manager(
         control,
         me: foundation.me.clone(),
         caught_up_at: std::sync::OnceLock::new(),
+        first_site: config.first_site.clone(),
     });
     Manager::new(Ports {
         me: foundation.me.clone(),

@@ -6,6 +6,7 @@ mod admin;
 mod cache;
 pub mod families;
 mod file;
+mod first_site;
 mod flags;
 mod local_origins;
 mod memory_limit;
@@ -37,6 +38,7 @@ pub use admin::AdminSettings;
 pub use cache::CacheSettings;
 pub use file::schemas;
 use file::{CertificateTable, File, HttpTable, LeaseSeconds, RecheckSeconds};
+pub use first_site::FirstSite;
 pub use flags::Flags;
 pub(crate) use origins::OriginSettings;
 pub use raft::Distance;
@@ -119,6 +121,8 @@ pub struct Config {
     pub(crate) snapshot_every_entries: u64,
     /// What is logged, and how.
     pub log: Log,
+    /// Whether `shoal serve` has yet to write the site.
+    pub first_site: FirstSite,
     /// The directory for access logs. Without it, they go to the standard output.
     pub(crate) access_logs: Option<telemetry::Directory>,
     /// The traffic history.
@@ -221,6 +225,7 @@ impl Config {
             dns: dns.map(|it| DnsSettings { listen: public(it.listen), ..it }),
             announced: file.anycast.addresses()?,
             warnings,
+            first_site: FirstSite::default(),
             source: Source::default(),
             local_origins: BTreeMap::new(),
             data_dir,

@@ -110,7 +110,7 @@ async fn start(
         tasks.spawn(file.run(services.follow.clone()).map(Ok).boxed());
     }
     let services = Arc::new(services);
-    let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
+    let manager = admin_backend::manager(&config, &foundation, services.clone(), control.clone());
     services.manager.get_or_init(|| manager.clone());
     tasks.spawn(offload::run(manager.notify()).map(Ok).boxed());
     let protection = protection(&config, &foundation, &services)?;

@@ -7,6 +7,7 @@ use manage::Readiness;
 use storage::Condition;
 
 use super::Backend;
+use crate::config::FirstSite;
 use crate::services::Services;
 use crate::system::host::Machine;
 
@@ -34,6 +35,9 @@ pub(super) fn of(node: &Backend) -> Readiness {
     let waited = Machine.now().since(*node.caught_up_at.get_or_init(|| Machine.now()));
     if fault.is_none() && follow.valid_until().is_none() && waited < FIRST_LEASE {
         return waiting("waiting for its first lease");
+    }
+    if node.first_site.is_pending() && state.distributions().next().is_none() {
+        return waiting(FirstSite::REASON);
     }
     match (certificates(&node.services), fault) {
         (Readiness::Ready, None) => {}

@@ -24,7 +24,7 @@ use super::record::Record;
 use super::setup::Setup;
 use crate::client::Admin;
 use crate::command::certificate_orders::{self, AUTHORITY_PATH, DefaultAuthority};
-use node::config::Config;
+use node::config::{Config, FirstSite};
 
 pub(super) const NAME: &str = "site";
 const LOCAL: &str = "local://site";
@@ -68,6 +68,7 @@ pub(super) struct Guide {
     /// The folder or socket of the site.
     local: Option<String>,
     authority: DefaultAuthority,
+    first_site: FirstSite,
 }
 
 impl Guide {
@@ -84,7 +85,10 @@ impl Guide {
         let client = Admin::at(admin, config.admin.token_file.clone());
         let node = config.name.clone();
         let local = config.local_origins.get(NAME).map(ToString::to_string);
+        let first_site = config.first_site.clone();
+        first_site.set_pending(Record::read(&data_dir).is_ok_and(|it| it.is_origin_pending));
         Guide {
+            first_site,
             http: config.http,
             local,
             https,
@@ -109,6 +113,7 @@ impl Guide {
             output::error(&error.context("the site is not written; the next start tries again"));
             None
         });
+        self.first_site.set_pending(false);
         let ordering = site.as_ref().filter(|site| site.orders_certificates());
         let domains = ordering.map(|site| certificate_orders::orderable(&site.aliases));
         let domains = domains.unwrap_or_default();
@@ -347,6 +352,7 @@ async fn wait_until_ready(admin: &Admin) {
         let answer = admin.call(Method::GET, "/readyz", Bytes::new(), DEADLINE).await;
         match answer {
             Ok(answer) if answer.status.is_success() => return,
+            Ok(answer) if answer.body.starts_with(FirstSite::REASON.as_bytes()) => return,
             Ok(answer) if waited >= PATIENCE => {
                 let reason = String::from_utf8_lossy(&answer.body).into_owned();
                 if reason != told {
