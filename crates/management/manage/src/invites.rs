@@ -66,7 +66,7 @@ impl Session {
         let made = self.process.date().as_secs();
         let invitation = Invitation {
             secret: digest,
-            name: wanted.name,
+            name: wanted.name.or_else(|| self.state().name_outside_via()),
             region: region.unwrap_or_else(|| self.region()),
             tiers: wanted.tiers.unwrap_or(Tiers::ALL),
             made,

@@ -5,6 +5,7 @@ use model::{CertificateOrigin, NodeName};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
+use crate::regions::sites_losing_via;
 use crate::session::Session;
 use crate::view::{Receipt, WaitQuery};
 
@@ -23,7 +24,9 @@ impl Session {
         if !force && self.members.peers().iter().any(|peer| peer.name == name && peer.alive) {
             return Err(Error::NodeAlive(name));
         }
-        self.submit(Command::Leave { name, instance }, &options).await
+        let stranded_sites = self.stranded_without(&name);
+        let receipt = self.submit(Command::Leave { name, instance }, &options).await?;
+        Ok(Receipt { stranded_sites, ..receipt })
     }
 
     /// Revokes all certificates that `name` has had. The receipt lists the private keys that the
@@ -39,9 +42,16 @@ impl Session {
         let reissued_certificates = exposed(CertificateOrigin::Ordered);
         let after_last = self.keys.last_issued(&name).map_or(0, |issued| issued + 1);
         let issued_before = self.process.date().as_secs().max(after_last);
+        let stranded_sites = self.stranded_without(&name);
         let command = Command::Revoke { name, issued_before };
         let receipt = self.submit(command, &WriteOptions::of(query)?).await?;
-        Ok(Receipt { exposed_certificates, reissued_certificates, ..receipt })
+        Ok(Receipt { exposed_certificates, reissued_certificates, stranded_sites, ..receipt })
+    }
+
+    fn stranded_without(&self, name: &NodeName) -> Vec<String> {
+        let state = self.state();
+        let sites = state.member(name).map(|member| sites_losing_via(&state, member, None));
+        sites.iter().flatten().map(ToString::to_string).collect()
     }
 
     /// Sends no new viewers to a node, and gives its keys to others.

@@ -54,7 +54,7 @@ impl Session {
             }
             Some(_) => {}
         }
-        if let Some(site) = site_losing_via(&self.state(), member, Some(region)) {
+        if let Some(site) = sites_losing_via(&self.state(), member, Some(region)).first() {
             return refuse(&format!(
                 "the site {site} reaches an origin via {}, which would have no node. Add {name} to \
                  that `via` first",
@@ -101,19 +101,19 @@ impl Session {
     }
 }
 
-/// A site with an origin that no node may connect to once `member` is in `region`, or in none.
-pub(crate) fn site_losing_via(
+/// The sites with an origin that no node may connect to once `member` is in `region`, or in none.
+pub(crate) fn sites_losing_via(
     state: &State,
     member: &Member,
     region: Option<&Region>,
-) -> Option<DistributionName> {
+) -> Vec<DistributionName> {
     let moved = region.map(|region| Member { region: region.clone(), ..member.clone() });
     let stays = |it: &Member| region.is_some() || state.draining_since(&it.name).is_none();
     let is_lost = |via: &[NodeName]| {
         let others = state.roster().filter(|it| it.name != member.name && stays(it));
         member.is_among(via) && !others.chain(&moved).any(|it| it.is_among(via))
     };
-    let mut sites = state.served_distributions();
-    let site = sites.find(|site| site.origins.iter().any(|origin| is_lost(&origin.via)))?;
-    Some(site.name.clone())
+    let sites = state.served_distributions();
+    let losing = sites.filter(|site| site.origins.iter().any(|origin| is_lost(&origin.via)));
+    model::sort::distinct(losing.map(|site| site.name.clone()))
 }

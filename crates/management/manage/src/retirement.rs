@@ -1,12 +1,13 @@
 //! Lets a drained node hand its cache and its traffic history over, in steps that the caller paces.
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use follow::Peer;
 use model::{NodeName, Tier};
 use wire::codec;
 use wire::transfer::{self, Cursor, HandedOver, TRANSFERS_PROTOCOL};
 
 use crate::error::{Error, check_range};
-use crate::regions::site_losing_via;
+use crate::regions::sites_losing_via;
 use crate::session::Session;
 use crate::view::{HandOver, HandOverRequest};
 
@@ -62,8 +63,15 @@ impl Session {
             && !others.any(|it| it.tiers.contains(Tier::Edge))
         {
             "no other edge can take its viewers. Add one, or undrain one".to_owned()
-        } else if let Some(site) = site_losing_via(&state, member, None) {
+        } else if let Some(site) = sites_losing_via(&state, member, None).first() {
             format!("the site {site} reaches an origin only via this node. Change that `via` first")
+        } else if let Some(absent) =
+            absent_voters(&peers, name, |it| state.draining_since(it).is_some())
+        {
+            format!(
+                "it votes, and there would be no quorum without it and {absent}. First stop and \
+                 delete {absent}, or bring that back into service"
+            )
         } else {
             return Ok(());
         };
@@ -71,7 +79,59 @@ impl Session {
     }
 }
 
+/// The names of the voters that are down or drained, if the quorum would end with them and `leaver`.
+/// An only voter hands its vote over when it stops.
+fn absent_voters(
+    peers: &[Peer],
+    leaver: &NodeName,
+    is_drained: impl Fn(&NodeName) -> bool,
+) -> Option<String> {
+    let voters = peers.iter().filter(|it| it.votes && it.name != *leaver);
+    let (staying, absent): (Vec<_>, Vec<_>) =
+        voters.partition(|it| it.alive && !is_drained(&it.name));
+    let votes = peers.iter().any(|it| it.votes && it.name == *leaver);
+    let names = Vec::from_iter(absent.iter().map(|it| it.name.as_str()));
+    (votes && !absent.is_empty() && staying.len() <= absent.len() + 1).then(|| names.join(", "))
+}
+
 fn read_cursor(text: &str) -> Option<Cursor> {
     let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
     codec::decode(&bytes, bytes.len()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use model::{Instance, Tiers};
+
+    use super::*;
+
+    #[test]
+    fn voter_cannot_retire_if_the_others_that_stay_are_no_quorum() {
+        // A capital votes, `d` and `e` are drained, and `x` is down.
+        for (nodes, expected) in [
+            ("A B C", None),
+            ("A b d", None),
+            ("a B D", None),
+            ("A B C d x", None),
+            ("A B C D F", None),
+            ("A B D f g", Some("d")),
+            ("A B X", Some("x")),
+            ("A B C D E", Some("d, e")),
+        ] {
+            let peer = |word: &str| Peer {
+                name: word.to_lowercase().parse().unwrap(),
+                instance: Instance(1),
+                region: "eu".parse().unwrap(),
+                tiers: Tiers::ALL,
+                alive: !word.eq_ignore_ascii_case("x"),
+                votes: word != word.to_lowercase(),
+                leads: None,
+                protocol: None,
+            };
+            let peers = Vec::from_iter(nodes.split(' ').map(peer));
+            let is_drained = |name: &NodeName| matches!(name.as_str(), "d" | "e");
+            let found = absent_voters(&peers, &"a".parse().unwrap(), is_drained);
+            assert_eq!(found.as_deref(), expected, "{nodes}");
+        }
+    }
 }

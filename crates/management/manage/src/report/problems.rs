@@ -47,8 +47,10 @@ impl Session {
             return None;
         }
         let peers = self.members.peers();
-        let (live, dead): (Vec<_>, Vec<_>) =
-            peers.iter().filter(|it| it.tiers.may_vote()).partition(|it| it.alive);
+        // A node that this process has never heard of may be a voter.
+        let voters =
+            peers.iter().filter(|it| it.tiers.may_vote() && (it.votes || it.protocol.is_none()));
+        let (live, dead): (Vec<_>, Vec<_>) = voters.partition(|it| it.alive);
         let dead = Vec::from_iter(dead.iter().map(|it| it.name.as_str()));
         let cause = match dead.len() {
             count if count < live.len() && leader(&peers).is_some() => {

@@ -160,6 +160,10 @@ pub struct Receipt {
     /// read. The mesh orders new ones, and then has the old ones revoked by their CA.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reissued_certificates: Vec<String>,
+    /// Sites with an origin that no node may connect to any more, since its `via` names only the
+    /// removed node or that node's region.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stranded_sites: Vec<String>,
 }
 
 /// A node that has applied a command.
@@ -201,6 +205,7 @@ impl Receipt {
             invalidation: None,
             exposed_certificates: Vec::new(),
             reissued_certificates: Vec::new(),
+            stranded_sites: Vec::new(),
         }
     }
 }

@@ -34,7 +34,7 @@ impl State {
             return Err(Refusal::InvitesFull(INVITES_MAX as u64));
         }
         let Invitation { secret, name, region, tiers, expires, made: _ } = asked.clone();
-        let name = name.unwrap_or_else(|| self.free_name());
+        let name = name.unwrap_or_else(|| self.free_name(|_| false));
         self.invites.insert(secret, Invited { name, region, tiers, expires, used_by: None });
         Ok(())
     }
@@ -44,11 +44,22 @@ impl State {
         self.invites = invites.filter(|(_, invited)| is_kept(invited)).collect();
     }
 
+    /// The name that an invitation without one needs, since the next free name is in a site's `via`.
+    /// `apply` cannot skip it, as earlier releases would choose another name.
+    pub fn name_outside_via(&self) -> Option<NodeName> {
+        let is_in_via = |name: &NodeName| {
+            let mut origins = self.served_distributions().flat_map(|site| &site.origins);
+            origins.any(|origin| origin.via.contains(name))
+        };
+        is_in_via(&self.free_name(|_| false)).then(|| self.free_name(is_in_via))
+    }
+
     /// The first name that nobody has, had or is invited to. A former node may still have a valid
     /// certificate.
-    fn free_name(&self) -> NodeName {
+    fn free_name(&self, is_reserved: impl Fn(&NodeName) -> bool) -> NodeName {
         let is_taken = |name: &NodeName| {
-            self.roster.contains_key(name)
+            is_reserved(name)
+                || self.roster.contains_key(name)
                 || self.issued.contains_key(name)
                 || self.revoked.contains_key(name)
                 || self.invites.values().any(|invited| invited.name == *name)

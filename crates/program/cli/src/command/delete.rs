@@ -102,6 +102,12 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             (writer.send(&change).await?.answer, format!("node {name} removed from the roster\n"))
         }
     };
+    for site in names(&done, "stranded_sites") {
+        terminal::output::note(format!(
+            "warning: the site {site} reached an origin only via this node: change that `via` with \
+             `shoal apply`"
+        ));
+    }
     globals.show(&done, || text)
 }
 

@@ -194,6 +194,7 @@ pub(crate) mod tests {
             removed: None,
             exposed_certificates: Vec::new(),
             reissued_certificates: Vec::new(),
+            stranded_sites: Vec::new(),
         }
     }
 

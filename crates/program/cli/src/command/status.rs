@@ -132,10 +132,12 @@ fn expiry(nodes: &[NodeStatus], now: Duration) -> String {
 fn node_table(nodes: &[NodeStatus]) -> Table<8> {
     let name_width = nodes.iter().map(|node| node.name.len()).fold("NODE".len(), usize::max);
     let address_width = nodes.iter().map(|node| address(node).len()).fold(0, usize::max);
-    let has_addresses = name_width + 2 + address_width <= WIDTH - FIXED;
+    let has_drained_voter = nodes.iter().any(|it| it.draining && it.role != NodeRole::Follower);
+    let more_width = if has_drained_voter { "drains, ".len() } else { 0 };
+    let has_addresses = name_width + more_width + 2 + address_width <= WIDTH - FIXED;
     let mut table = Table::new([
         ("  NODE", Fit),
-        ("STATE", Left(6)),
+        ("STATE", Left(6 + more_width)),
         ("LEASE", Right(6)),
         ("LAG", Right(5)),
         ("EDGE", Right(5)),
@@ -177,7 +179,11 @@ fn address(node: &NodeStatus) -> String {
 /// The one thing to know about a node.
 fn state(node: &NodeStatus) -> String {
     if node.alive && node.draining {
-        return paint(DIM, "drains");
+        return match node.role {
+            NodeRole::Leader => paint(BOLD, "drains, leader"),
+            NodeRole::Voter => paint(BOLD, "drains, voter"),
+            NodeRole::Follower => paint(DIM, "drains"),
+        };
     }
     let (word, style) = match (node.alive, node.fenced, node.role) {
         (false, _, _) => ("dead", BAD),
@@ -287,6 +293,13 @@ mod tests {
             dns_ttl_seconds: None,
             quorum_warning: None,
         }
+    }
+
+    #[test]
+    fn drained_voter_shows_its_vote() {
+        let drained = |role| NodeStatus { role, draining: true, ..node("a", "eu", &["shield"]) };
+        let shown = [NodeRole::Voter, NodeRole::Follower].map(|it| plain(&state(&drained(it))));
+        assert_eq!(shown, ["drains, voter", "drains"]);
     }
 
     #[test]

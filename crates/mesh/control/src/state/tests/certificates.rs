@@ -45,6 +45,16 @@ fn a_new_node_gets_a_name_that_nobody_has_or_had() {
 }
 
 #[test]
+fn name_that_a_site_still_uses_is_not_chosen() {
+    let mut log = Log::formed();
+    assert_eq!(log.state.name_outside_via(), None);
+    let mut shop = distribution("shop", &["shop.example"]);
+    shop.origins[0].via = ["node-1", "node-2"].map(|name| name.parse().unwrap()).into();
+    log.say(Command::PutDistribution(shop)).unwrap();
+    assert_eq!(log.state.name_outside_via().unwrap().as_str(), "node-3");
+}
+
+#[test]
 fn expired_invitations_make_room() {
     let mut log = Log::formed();
     for number in 0..INVITES_MAX {
