@@ -58,7 +58,7 @@ use volume::{InMemory, Volume};
 pub(crate) use writer::{Erasure, Occasion};
 use writer::{Offer, PAUSE_BYTES_MAX, Work};
 
-/// How long a disk that keeps failing is left alone.
+/// How long a disk is left alone that has failed, or keeps timing out.
 const REST: Duration = Duration::from_secs(5);
 /// How long a disk does not count as capacity after it could not be opened or written. It is much
 /// longer than [`REST`], so that keys do not move back and forth between nodes.
@@ -460,14 +460,15 @@ impl Shared {
         lock(&self.failed_reads).has(print(key), self.context.host.now())
     }
 
-    /// Notes a read that was given up.
-    fn note_failure(&self, key: &CacheKey, reason: String) {
+    /// Notes a read that was given up after `timeout`.
+    fn note_timeout(&self, key: &CacheKey, timeout: Duration) {
+        let reason = format!("a read took more than {} ms", timeout.as_millis());
         let failure = lock(&self.failed_reads).add(print(key), self.context.host.now());
         let directory = self.options.directory.display();
         match failure {
             Failure::Counted => {}
-            Failure::Single => tracing::warn!(%directory, reason, "a read of the cache failed"),
-            Failure::Persistent => self.rest(format!("reads keep failing: {reason}")),
+            Failure::Single => tracing::warn!(%directory, reason, "a read of the cache timed out"),
+            Failure::Persistent => self.rest(format!("reads keep timing out: {reason}")),
         }
     }
 

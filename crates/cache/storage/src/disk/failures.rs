@@ -1,4 +1,4 @@
-//! When a disk keeps failing. One stall makes all reads time out that meet it, so failures count
+//! When the reads of a disk keep timing out. One stall makes all reads time out that meet it, so failures count
 //! once in each second. One request looks its key up several times, so a key fails only once.
 
 use std::collections::{BTreeMap, VecDeque};

@@ -84,17 +84,16 @@ impl Disk {
         let patience = PATIENCE + PATIENCE_PER_MIB * (bytes >> 20) as u32;
         let room = timeout(patience, self.room.take(bytes)).await.ok()??;
         let reading = spawn_blocking(move || (read(&volume), room));
-        let reason = match timeout(patience, reading).await {
+        match timeout(patience, reading).await {
             Ok(Ok((Ok(found), _room))) => return found,
             Ok(Ok((Err(error), _))) => {
-                // A part of the disk that is damaged must not fail each time.
+                // A part of the disk that is damaged must not cost a pause each time.
                 self.forget(&key);
-                format!("cannot read: {error}")
+                self.shared.rest(format!("cannot read: {error}"));
             }
-            Ok(Err(ended)) => format!("cannot read: {ended}"),
-            Err(_) => format!("a read took more than {} ms", patience.as_millis()),
-        };
-        self.shared.note_failure(&key, reason);
+            Ok(Err(ended)) => self.shared.rest(format!("cannot read: {ended}")),
+            Err(_) => self.shared.note_timeout(&key, patience),
+        }
         None
     }
 
