@@ -10,7 +10,7 @@ use local::{End, Process, Sight};
 use model::{Level, NodeName};
 use tokio::time::Instant;
 
-use crate::cluster::stage::Stage;
+use crate::cluster::stage::{DEADLINE, Stage};
 
 /// How many offences a verdict shows.
 const SHOWN: usize = 5;
@@ -64,12 +64,17 @@ impl Verdict {
     }
 
     fn hear(&mut self, sight: &Sight, promises: &[Promise]) {
+        let is_overtaken = promises.iter().any(|promise| promise.overtakes(sight));
         match &sight.end {
             End::Wrong(_) => self.wrong.push(sight.clone()),
+            // A purge resets the connection, perhaps before the viewer has read the head.
+            End::NoAnswer if is_overtaken && sight.finished - sight.sent < DEADLINE / 2 => {
+                self.broken_off += 1;
+            }
             End::NoAnswer => self.unanswered += 1,
             End::BrokenOff => {
                 self.broken_off += 1;
-                if !promises.iter().any(|promise| promise.overtakes(sight)) {
+                if !is_overtaken {
                     self.dropped.push(sight.clone());
                 }
             }
