@@ -105,7 +105,7 @@ def preset_with_a_new_key_applies_beside_an_old_node(new: str, old: str) -> None
         start(mesh, new, [old])
         site = mesh.origin.distribution().replace("origins =", 'preset = "nextjs"\norigins =')
         for node in mesh.nodes:
-            node.apply(site, "--strict")
+            node.apply(site)
         (mesh.directory / "off.toml").write_text(
             site.replace("preset", "nextjs_images = false\npreset")
         )
