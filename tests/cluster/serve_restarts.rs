@@ -94,10 +94,13 @@ async fn only_a_changed_origin_flag_changes_the_site() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn first_start_is_ready_only_once_the_site_answers() -> Result<()> {
-    let (_turn, home, origin) = (turn().await?, tempfile::tempdir()?, Origin::start().await?);
+    let _turn = turn().await?;
+    let home = tempfile::tempdir()?;
+    let origin = Origin::start().await?;
     let mut node = ServeProcess::new(&home.path().join("node"))?;
     let flags = format!("--origin=http://{} {}", origin.address, node.ports());
-    let (admin, http) = (node.admin, node.http);
+    let admin = node.admin;
+    let http = node.http;
     let first_response = async {
         while !get_from(admin, "localhost", "/readyz").await.is_ok_and(|it| it.status == 200) {
             tokio::time::sleep(Duration::from_millis(2)).await;

@@ -13,7 +13,8 @@ pub(crate) struct RequiredHeader;
 impl Functions for RequiredHeader {
     fn call(&self, call: FunctionCall) -> BoxFuture<'static, Result<String, FunctionFault>> {
         let mut request: Value = serde_json::from_str(&call.request).unwrap();
-        let (uri, headers) = (request["uri"].as_str().unwrap(), &request["headers"]);
+        let uri = request["uri"].as_str().unwrap();
+        let headers = &request["headers"];
         let lower = uri.to_lowercase();
         let result = if headers.get("x-lower-case").is_some() && lower != uri {
             let headers = json!({ "location": { "value": lower } });

@@ -119,7 +119,8 @@ fn holds(refusal: &Keyed<Refusal>, guards: Guards) -> bool {
 
 fn check(origin: &Arc<Origin>, refusal: &Keyed<Refusal>, urls: &Keyed<OtherUrls>, working: &[Url]) {
     let lab = lab(origin, Some(refusal), urls);
-    let (credential, file) = (refusal.fixture.credential, urls.fixture.file);
+    let credential = refusal.fixture.credential;
+    let file = urls.fixture.file;
     let case = format!("{} with {} at {}", refusal.fixture.keys, urls.fixture.keys, origin.name());
     let old = origin.content();
     if credential == Credential::Quota {
