@@ -124,7 +124,8 @@ impl<'a> Context<'a> {
         }
         let kind = self.request.kind;
         let skipped = self.progress.begun;
-        let stop = list(&mut Run { cx: self, kind, skipped, reached: 0 });
+        let is_recorded = self.account.record.is_some();
+        let stop = list(&mut Run { cx: self, kind, skipped, reached: 0, is_recorded });
         let decision = stop.break_value().expect("the last step decides for every kind of request");
         decision.map(|decision| self.explained(decision))
     }
@@ -160,6 +161,8 @@ struct Run<'a, 'b> {
     kind: Kind,
     skipped: usize,
     reached: usize,
+    /// Whether the account notes each step.
+    is_recorded: bool,
 }
 
 impl Run<'_, '_> {
@@ -168,7 +171,7 @@ impl Run<'_, '_> {
     fn begin(&mut self, name: &'static str, kinds: &[Kind]) -> bool {
         self.reached += 1;
         let is_due = self.reached > self.skipped && kinds.contains(&self.kind);
-        if is_due {
+        if is_due && self.is_recorded {
             self.cx.account.begin_step(name);
         }
         is_due

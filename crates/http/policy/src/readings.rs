@@ -155,9 +155,11 @@ pub(crate) fn is_for_any_index(file: &[u8], matches: impl Fn(&[u8]) -> bool) -> 
 /// disagree about its segments.
 #[inline]
 pub fn usual_spellings(path: &Path) -> Vec<Path> {
-    if plain(path.as_str()).is_some() {
-        return Vec::new();
-    }
+    if plain(path.as_str()).is_some() { Vec::new() } else { decoded_spellings(path) }
+}
+
+#[cold]
+fn decoded_spellings(path: &Path) -> Vec<Path> {
     let canonical = path.without_query();
     if !["//", "%2F", "%5C", "\\", "%3B", ";"].iter().any(|it| canonical.contains(it)) {
         return Vec::new();
@@ -244,14 +246,17 @@ pub fn local(path: &str) -> String {
 /// The path of `target`, if every server reads it as it is.
 #[inline]
 pub(crate) fn plain(target: &str) -> Option<&str> {
-    let mut rest = target.as_bytes();
-    loop {
-        match rest {
-            [] | [b'?', ..] => return Some(&target[..target.len() - rest.len()]),
-            [b'%' | b';' | b'\\' | b'+', ..] | [b'/', b'/', ..] => return None,
-            [_, after @ ..] => rest = after,
+    let bytes = target.as_bytes();
+    // Every hit comes here, and most bytes are lower-case letters, which follow all of these.
+    for (at, byte) in bytes.iter().enumerate().filter(|(_, byte)| **byte <= b'\\') {
+        match byte {
+            b'/' if bytes.get(at + 1) == Some(&b'/') => return None,
+            b'%' | b';' | b'\\' | b'+' => return None,
+            b'?' => return Some(&target[..at]),
+            _ => {}
         }
     }
+    Some(target)
 }
 
 /// All decoded readings, with merged slashes. Dot segments are removed before or after merging, or
