@@ -1,15 +1,24 @@
-//! Lets a drained node hand its cache and its traffic history over, in steps that the caller paces.
+//! Lets a drained node hand its cache over, in steps that the caller paces. The last step also moves
+//! its traffic history, its vote and the voters' secrets.
+
+use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
-use follow::Peer;
+use control::State;
+use follow::{Peer, join_all};
 use model::{NodeName, Tier};
 use wire::codec;
+use wire::members::{MEMBERS_PROTOCOL, Pending, ReleaseVote};
 use wire::transfer::{self, Cursor, HandedOver, TRANSFERS_PROTOCOL};
 
 use crate::error::{Error, check_range};
 use crate::regions::sites_losing_via;
 use crate::session::Session;
 use crate::view::{HandOver, HandOverRequest};
+
+/// How long a vote may take to move. A dead voter is only replaced after 30 s.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(60);
+const VOTE_POLL: Duration = Duration::from_millis(250);
 
 impl Session {
     /// Lets the node `name` offer the next entries of its cache to their new owners.
@@ -38,9 +47,39 @@ impl Session {
                     "{name} has not handed its traffic history over: {error}"
                 ))
             })?;
+            self.release_vote(&name).await?;
         }
         let next = next.map(|cursor| BASE64_URL_SAFE_NO_PAD.encode(codec::encode(&cursor)));
         Ok(HandOver { next, entries, checked, copied, copied_bytes, skipped, failed })
+    }
+
+    /// Waits until the node has neither a vote nor secrets of the voters.
+    async fn release_vote(&self, name: &NodeName) -> Result<(), Error> {
+        let deadline = self.host.now().plus(VOTE_TIMEOUT);
+        let query = &ReleaseVote(name.clone());
+        loop {
+            self.check_retirement(name)?;
+            let peers = self.members.peers();
+            if !moves_votes(&peers) {
+                return Ok(());
+            }
+            let asked = peers.iter().filter(|it| it.alive && (it.votes || it.name == *name));
+            let responses = join_all(asked.map(|it| async move {
+                Some((it.name.clone(), self.nodes.ask(&it.name, query).await.ok()?))
+            }));
+            let responses = Vec::from_iter(responses.await.into_iter().flatten());
+            let Some(pending) = Pending::of(name, &responses) else { return Ok(()) };
+            if self.host.now() > deadline {
+                let why = match pending {
+                    _ if self.state().draining_since(name).is_none() => "it is not drained",
+                    Pending::Leader => "the mesh has no quorum. Start the voters that are down",
+                    Pending::Vote => "no other node has taken its vote. See `shoal status`",
+                    Pending::Secrets => "no voter has taken the mesh's keys. See `shoal status`",
+                };
+                return Err(Error::Unacceptable(format!("{name} cannot retire: {why}")));
+            }
+            self.host.sleep(VOTE_POLL).await;
+        }
     }
 
     fn check_retirement(&self, name: &NodeName) -> Result<(), Error> {
@@ -65,8 +104,13 @@ impl Session {
             "no other edge can take its viewers. Add one, or undrain one".to_owned()
         } else if let Some(site) = sites_losing_via(&state, member, None).first() {
             format!("the site {site} reaches an origin only via this node. Change that `via` first")
-        } else if let Some(absent) =
-            absent_voters(&peers, name, |it| state.draining_since(it).is_some())
+        } else if has_only_key(&state, name) {
+            "no other edge has the private keys of the certificates. Add an edge with HTTPS, or \
+             undrain one"
+                .to_owned()
+        } else if !moves_votes(&peers)
+            && let Some(absent) =
+                absent_voters(&peers, name, |it| state.draining_since(it).is_some())
         {
             format!(
                 "it votes, and there would be no quorum without it and {absent}. First stop and \
@@ -77,6 +121,21 @@ impl Session {
         };
         Err(Error::Unacceptable(format!("{name} cannot retire: {why}")))
     }
+}
+
+/// Whether every possible leader moves the vote of a retiring node, and gives a drained one none.
+fn moves_votes(peers: &[Peer]) -> bool {
+    peers.iter().all(|it| it.protocol.is_none_or(|it| it >= MEMBERS_PROTOCOL))
+}
+
+/// Whether no edge that stays can open the secrets which `leaver` can.
+fn has_only_key(state: &State, leaver: &NodeName) -> bool {
+    let vault = state.vault();
+    let stays = |edge: &&NodeName| *edge != leaver && state.draining_since(edge).is_none();
+    let mut others = vault.edges().map(|(edge, _)| edge).filter(stays);
+    vault.secrets().next().is_some()
+        && vault.key_for(leaver).is_some()
+        && others.all(|edge| vault.key_for(edge).is_none())
 }
 
 /// The names of the voters that are down or drained, if the quorum would end with them and `leaver`.

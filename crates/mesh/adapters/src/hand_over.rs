@@ -28,7 +28,11 @@ pub async fn hand_over(node: &Node, secrets: &[Arc<dyn VoterSecret>]) {
     if role.voters.len() > 1 {
         others.retain(|peer| role.voters.contains(&peer.instance));
         transfer_leadership(node, &others).await;
-    } else if let Some(successor) = others.iter().find(|peer| can_succeed(node, peer)) {
+        return;
+    }
+    // `retire` may have said of a drained node that it can go.
+    others.retain(|peer| node.follow.replica.state().draining_since(&peer.name).is_none());
+    if let Some(successor) = others.iter().find(|peer| can_succeed(node, peer)) {
         transfer_vote(node, successor, secrets).await;
     }
 }
@@ -39,6 +43,7 @@ async fn transfer_leadership(node: &Node, voters: &[Peer]) {
     if staying.is_empty() || voters.iter().any(|voter| voter.protocol < Some(PRE_VOTE_PROTOCOL)) {
         return;
     }
+    node.group.stand_aside();
     if let Err(error) = node.group.transfer_leadership(&staying, STEP).await {
         tracing::info!(%error, "no voter has taken over: the others elect a leader");
     }

@@ -14,7 +14,7 @@ use futures_util::future::BoxFuture;
 use membership::{Gossip, Neighbours};
 use wire::gossip::Facts;
 
-use crate::{flushes, outdated, succession, voters};
+use crate::{Retirements, flushes, outdated, succession, voters};
 
 /// How often facts about this node are published.
 const PUBLISH: Duration = Duration::from_millis(250);
@@ -33,6 +33,8 @@ pub struct Node {
     pub neighbours: Arc<Neighbours>,
     /// Its state for the steps of a command.
     pub follow: Arc<Follow>,
+    /// The nodes that it knows to retire.
+    pub retirements: Arc<Retirements>,
 }
 
 /// The background tasks of `node`. `count` adds its counters to the published facts.
@@ -41,10 +43,10 @@ pub fn upkeep(
     rules: Rules,
     count: impl Fn(&mut Facts) + Send + 'static,
 ) -> [BoxFuture<'static, ()>; 8] {
-    let Node { group, gossip, neighbours, follow } = node.clone();
-    let (host, supervised) = (follow.host.clone(), group.clone());
+    let Node { group, neighbours, follow, .. } = node.clone();
+    let supervised = group.clone();
     [
-        voters::look_after(group.clone(), (neighbours.clone(), gossip), host, rules).boxed(),
+        voters::look_after(node.clone(), rules).boxed(),
         async move { supervised.supervise().await }.boxed(),
         succession::watch(group.clone(), follow.replica.clone()).boxed(),
         outdated::watch(group, follow.replica.clone()).boxed(),

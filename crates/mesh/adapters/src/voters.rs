@@ -3,43 +3,40 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use consensus::Group;
 use consensus::autopilot::{self, Candidate, Rules};
-use follow::{Host, Members, Peer};
-use membership::Gossip;
+use follow::{Members, Peer};
 use model::{Instance, Moment};
+
+use crate::Node;
 
 /// The first protocol whose nodes wait for distant voters, and know transfers of leadership.
 pub(crate) const PRE_VOTE_PROTOCOL: u16 = 6;
 
 /// Adjusts the set of voters whenever this node leads, for as long as it runs.
-pub(crate) async fn look_after(
-    group: Group,
-    (members, gossip): (Arc<dyn Members>, Arc<Gossip>),
-    host: Arc<dyn Host>,
-    rules: Rules,
-) {
-    let roster = Roster { members, gossip, host: host.clone(), seen: Mutex::default() };
+pub(crate) async fn look_after(node: Node, rules: Rules) {
+    let group = node.group.clone();
+    let host = node.follow.host.clone();
+    let roster = Roster { node, seen: Mutex::default() };
     autopilot::run(group, Arc::new(roster), rules, move || host.now()).await;
 }
 
 /// The roster for the autopilot: which nodes may vote, which are alive, and since when.
 struct Roster {
-    members: Arc<dyn Members>,
-    gossip: Arc<Gossip>,
-    host: Arc<dyn Host>,
+    node: Node,
     /// Whether each node was alive when last seen, and since when.
     seen: Mutex<BTreeMap<Instance, (bool, Moment)>>,
 }
 
 impl autopilot::Roster for Roster {
     fn candidates(&self) -> Vec<Candidate> {
-        let now = self.host.now();
-        let peers = self.members.peers();
+        let Node { gossip, follow, retirements, .. } = &self.node;
+        let now = follow.host.now();
+        let state = follow.replica.state();
+        let peers = self.node.neighbours.peers();
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         seen.retain(|instance, _| peers.iter().any(|peer| peer.instance == *instance));
-        let heard = self.gossip.heard();
-        let own_has_lan_timings = self.gossip.said().has_lan_timings;
+        let heard = gossip.heard();
+        let own_has_lan_timings = gossip.said().has_lan_timings;
         let candidate = |mut peer: Peer| {
             // A node that cannot write its log is as useless to the group as a dead one.
             peer.alive &= heard.get(&peer.name).is_none_or(|heard| heard.facts.log_fault.is_none());
@@ -56,6 +53,8 @@ impl autopilot::Roster for Roster {
                 instance: peer.instance,
                 region: peer.region,
                 may_vote: peer.tiers.may_vote(),
+                service: retirements.service_of(&state, &peer.name),
+                claims_vote: peer.votes,
                 alive: peer.alive,
                 since: entry.1,
             }
@@ -64,7 +63,7 @@ impl autopilot::Roster for Roster {
     }
 
     fn name(&self, instance: Instance) -> String {
-        let peers = self.members.peers();
+        let peers = self.node.neighbours.peers();
         let named = peers.iter().find(|peer| peer.instance == instance);
         named.map_or_else(|| "a node that left the roster".into(), |peer| peer.name.to_string())
     }

@@ -10,6 +10,8 @@
 //! has an even number only briefly. While one region has two voters more than another that could
 //! have one, a vote moves there. No voter is removed if that would leave fewer living voters than a
 //! quorum.
+//!
+//! A drained node gets no vote, and one that retires loses it.
 
 mod decide;
 mod run;
@@ -30,12 +32,27 @@ pub struct Candidate {
     pub region: Region,
     /// Whether its tiers allow it to vote.
     pub may_vote: bool,
+    /// Whether it is in service.
+    pub service: Service,
+    /// Whether gossip reports that it takes itself for a voter.
+    pub claims_vote: bool,
     /// Whether gossip reports it as alive.
     pub alive: bool,
     /// Since when that has been so.
     pub since: Moment,
     /// Whether its Raft is known to work at any distance.
     pub tolerates_distance: bool,
+}
+
+/// Whether a node is in service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Service {
+    /// It is.
+    Active,
+    /// It may be stopped at any time. It keeps a vote that it has, since it may return.
+    Drained,
+    /// It is drained, and will not return.
+    Retiring,
 }
 
 /// A member of the group that has no vote.
@@ -88,6 +105,8 @@ pub struct Seats {
 pub enum Step {
     /// Complete a change that an earlier leader left incomplete.
     Settle,
+    /// Let a voter that stays lead.
+    TransferLeadership,
     /// Replicate the log to this node.
     AddLearner(Instance),
     /// Give this learner a vote.

@@ -20,6 +20,7 @@ pub mod hello;
 pub mod introduction;
 pub mod enrol;
 pub mod regions;
+pub mod members;
 pub mod protocol;
 pub mod log;
 pub mod query;

@@ -5,6 +5,7 @@ mod explain;
 mod history;
 mod incidents;
 mod keys;
+mod members;
 mod origins;
 mod regions;
 mod rollouts;
@@ -12,6 +13,7 @@ mod traffic;
 
 use std::sync::{Arc, OnceLock};
 
+use adapters::secrets::VoterSecret;
 use edge::Edge;
 use follow::Follow;
 use follow::nodes::Handlers;
@@ -40,6 +42,8 @@ use crate::serving::journal::Journal;
 
 /// What the handlers read.
 pub(crate) struct Sources {
+    pub(crate) member: adapters::Node,
+    pub(crate) voter_secrets: [Arc<dyn VoterSecret>; 2],
     pub(crate) world: Arc<World>,
     pub(crate) edge: Arc<Edge>,
     pub(crate) follow: Arc<Follow>,
@@ -69,6 +73,7 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     history::register(&mut handlers, &node.history);
     incidents::register(&mut handlers, &node);
     keys::register(&mut handlers, &node);
+    members::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
     regions::register(&mut handlers, &node);
     rollouts::register(&mut handlers, &node);

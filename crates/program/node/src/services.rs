@@ -78,6 +78,8 @@ pub(crate) struct Services {
     pub(crate) neighbours: Arc<Neighbours>,
     /// The state for the steps of a command.
     pub(crate) follow: Arc<Follow>,
+    /// The nodes that it knows to retire.
+    retirements: Arc<adapters::Retirements>,
     /// The cache and its tiers.
     pub(crate) world: Arc<World>,
     /// The state for the steps of a request.
@@ -130,6 +132,7 @@ impl Services {
             gossip: self.gossip.clone(),
             neighbours: self.neighbours.clone(),
             follow: self.follow.clone(),
+            retirements: self.retirements.clone(),
         }
     }
 
@@ -205,6 +208,7 @@ impl Services {
         let services = Services {
             access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
             manager: Arc::default(),
+            retirements: Arc::default(),
             history: HistoryService::new(
                 journal.history.clone(),
                 follow.clone(),
@@ -243,6 +247,8 @@ impl Services {
     fn for_peers(&self, config: &Config, foundation: &Foundation) -> Parts {
         let origins = self.outbound.clone();
         let sources = Sources {
+            member: self.node(),
+            voter_secrets: self.voter_secrets(),
             edge: self.edge.clone(),
             world: self.world.clone(),
             follow: self.follow.clone(),

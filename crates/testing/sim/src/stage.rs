@@ -63,6 +63,7 @@ pub(crate) struct Process {
     pub(crate) real: Option<Real>,
     /// Whether it accepts viewers: not while it is stopping.
     is_open: Arc<AtomicBool>,
+    retirements: Arc<adapters::Retirements>,
     host: Arc<Host>,
 }
 
@@ -85,7 +86,13 @@ impl Process {
     /// Its real Raft group and gossip, with what uses them.
     fn node(&self) -> Option<Node> {
         let Real { raft, gossip, neighbours } = self.real.clone()?;
-        Some(Node { group: raft.group.clone(), gossip, neighbours, follow: self.follow.clone() })
+        Some(Node {
+            group: raft.group.clone(),
+            gossip,
+            neighbours,
+            follow: self.follow.clone(),
+            retirements: self.retirements.clone(),
+        })
     }
 
     /// Whether it knows all distributions.
@@ -322,7 +329,9 @@ impl Stage {
         cache.connect(&world);
         let (group, real) = (under.group.clone(), under.real.clone());
         let is_open = Arc::new(AtomicBool::new(true));
-        Process { owner, world, edge, follow, group, real, is_open, host: host.clone() }
+        let retirements = Arc::default();
+        let host = host.clone();
+        Process { owner, world, edge, follow, group, real, is_open, retirements, host }
     }
 
     /// A node that joins a running mesh has no share of any origin yet.

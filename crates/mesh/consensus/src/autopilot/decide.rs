@@ -1,7 +1,7 @@
 //! The decision about the next change of the membership: a pure function, tested by a table of
 //! cases.
 //!
-//! A node is *fit* while it is in the roster, its tiers allow it to vote, and it has not been dead
+//! A node is *fit* while it is in the roster, may vote, and has not been dead
 //! for too long. It is *able* if it is also alive now. If there are fewer fit voters than wanted,
 //! an able node is added; otherwise unfit or surplus voters are removed, and last a vote moves to
 //! another region. Every step is decided from scratch.
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use model::{Instance, Moment, Region};
 
-use super::{Candidate, Learner, Seats, Step};
+use super::{Candidate, Learner, Seats, Service, Step};
 
 /// How long a node must have been alive before it takes the vote of a healthy voter.
 const STABLE_AFTER: Duration = Duration::from_secs(10);
@@ -34,17 +34,24 @@ pub fn next_step(now: Moment, view: &Seats) -> Option<Step> {
     if let Some(gone) = view.voters.iter().find(has_left).filter(|gone| view.may_lose(**gone)) {
         return Some(Step::Remove(*gone));
     }
+    if view.retires(view.me) && !view.successors().is_empty() {
+        return Some(Step::TransferLeadership);
+    }
+    let is_barred = |one: &Instance| view.candidate(*one).is_some_and(|it| !view.may_vote(it));
+    if let Some(barred) = view.idle().find(is_barred) {
+        return Some(Step::Remove(barred));
+    }
     let fit = view.fit_voters(now);
     let wanted = view.wanted(now);
     if fit.len() < wanted {
-        let leaver = || view.out_of_even(now, &fit).map(Step::Remove);
-        return view.newcomer(&fit, wanted).or_else(leaver);
+        let leaver = || view.irreplaceable(&fit).or_else(|| view.out_of_even(now, &fit));
+        return view.newcomer(&fit, wanted).or_else(|| leaver().map(Step::Remove));
     }
     if let Some(leaver) = view.leaver(now, &fit, wanted) {
         return Some(Step::Remove(leaver));
     }
     let Some((voter, learner)) = view.better_spread(now, &fit) else {
-        return view.idle().map(Step::Remove);
+        return view.idle().max().map(Step::Remove).or_else(|| view.former_voter());
     };
     match view.learners.iter().find(|one| one.instance == learner) {
         None => Some(Step::AddLearner(learner)),
@@ -57,6 +64,12 @@ const fn quorum(voters: usize) -> usize {
 }
 
 impl Seats {
+    /// The other voters that are alive, and stay.
+    pub(super) fn successors(&self) -> Vec<Instance> {
+        let stays = |voter: &Instance| self.candidate(*voter).is_some_and(|it| self.is_able(it));
+        self.voters.iter().copied().filter(|voter| *voter != self.me && stays(voter)).collect()
+    }
+
     /// The number of voters that the group should have. It only grows to five if enough nodes are
     /// alive, but it stays there during short failures, so that a restart does not shrink the
     /// group.
@@ -64,7 +77,7 @@ impl Seats {
         let count = |counts: &dyn Fn(&Candidate) -> bool| {
             self.candidates.iter().filter(|candidate| counts(candidate)).count()
         };
-        let listed = count(&|candidate| candidate.may_vote);
+        let listed = count(&|candidate| self.may_vote(candidate));
         let fit = count(&|candidate| self.is_fit(now, candidate.instance));
         let able = count(&|candidate| self.is_able(candidate));
         match self.voters.len() {
@@ -111,10 +124,8 @@ impl Seats {
     }
 
     fn able_outsider(&self, regions: &[&Region]) -> Option<&Candidate> {
-        let outsiders = self.candidates.iter().filter(|candidate| {
-            let learns = self.learners.iter().any(|one| one.instance == candidate.instance);
-            self.is_able(candidate) && !learns && !self.voters.contains(&candidate.instance)
-        });
+        let outsiders =
+            self.candidates.iter().filter(|it| self.is_able(it) && !self.is_in_group(it.instance));
         outsiders.min_by_key(|candidate| rank(regions, candidate))
     }
 
@@ -138,6 +149,17 @@ impl Seats {
         let order = |voter: &Instance| (*voter == self.me, self.is_alive(*voter), *voter);
         let surplus = || self.most_crowded(fit).filter(|_| fit.len() > wanted);
         unfit.min_by_key(order).or_else(surplus).filter(|leaver| self.may_lose(*leaver))
+    }
+
+    /// A retiring voter whose vote no node can take. It will be stopped, so the group survives as
+    /// many failures without it.
+    fn irreplaceable(&self, fit: &[&Candidate]) -> Option<Instance> {
+        let is_spare = |one: &Candidate| self.is_able(one) && !self.voters.contains(&one.instance);
+        if fit.is_empty() || self.candidates.iter().any(is_spare) {
+            return None;
+        }
+        let mut others = self.voters.iter().copied().filter(|voter| *voter != self.me);
+        others.find(|voter| self.retires(*voter) && self.may_lose(*voter))
     }
 
     /// With an even number of voters and no node to add, one voter is removed: the group survives
@@ -170,13 +192,23 @@ impl Seats {
         remaining > 0 && alive >= quorum(remaining)
     }
 
-    /// A learner that is no longer needed. One that lost its vote while it was dead stays until it
+    /// The learners that can be removed. One that lost its vote while it was dead stays until it
     /// has learned that from the log; otherwise it would call elections for ever after its return.
-    fn idle(&self) -> Option<Instance> {
+    fn idle(&self) -> impl Iterator<Item = Instance> {
         let told = |learner: &&Learner| {
-            self.is_alive(learner.instance) && learner.matched >= Some(self.membership_index)
+            let knows = |it: &Candidate| it.alive && !it.claims_vote;
+            learner.instance != self.me
+                && learner.matched >= Some(self.membership_index)
+                && self.candidate(learner.instance).is_some_and(knows)
         };
-        self.learners.iter().filter(told).map(|learner| learner.instance).max()
+        self.learners.iter().filter(told).map(|learner| learner.instance)
+    }
+
+    /// Sends the log to a node that was deleted as a voter and has joined again, so that it learns
+    /// that it has no vote.
+    fn former_voter(&self) -> Option<Step> {
+        let mut claiming = self.candidates.iter().filter(|it| it.alive && it.claims_vote);
+        claiming.find(|it| !self.is_in_group(it.instance)).map(|it| Step::AddLearner(it.instance))
     }
 
     fn has_the_log(&self, learner: &Learner) -> bool {
@@ -192,12 +224,29 @@ impl Seats {
         self.candidate(instance).is_some_and(|candidate| {
             let gone_after = self.rules.gone_after;
             let gone = !self.is_alive(instance) && now.since(candidate.since) > gone_after;
-            candidate.may_vote && !gone
+            self.may_vote(candidate) && !gone
         })
     }
 
     fn is_able(&self, candidate: &Candidate) -> bool {
-        candidate.may_vote && self.is_alive(candidate.instance)
+        self.may_vote(candidate) && self.is_alive(candidate.instance)
+    }
+
+    fn may_vote(&self, candidate: &Candidate) -> bool {
+        candidate.may_vote
+            && match candidate.service {
+                Service::Active => true,
+                Service::Drained => self.voters.contains(&candidate.instance),
+                Service::Retiring => false,
+            }
+    }
+
+    fn retires(&self, instance: Instance) -> bool {
+        self.candidate(instance).is_some_and(|it| it.service == Service::Retiring)
+    }
+
+    fn is_in_group(&self, instance: Instance) -> bool {
+        self.voters.contains(&instance) || self.learners.iter().any(|it| it.instance == instance)
     }
 
     /// This leader counts as alive, whatever gossip says.
@@ -217,186 +266,4 @@ fn rank(regions: &[&Region], candidate: &Candidate) -> (usize, Instance) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::autopilot::Rules;
-
-    const NOW: Moment = Moment::at(Duration::from_secs(1_000));
-    const COMMITTED: u64 = 10_000;
-
-    /// The name of the case, the voters, the learners with the entries that they lack, the roster,
-    /// and the expected step.
-    type Case<'a> = (&'a str, &'a [u64], &'a [(u64, u64)], &'a str, Option<Step>);
-
-    /// `roster` has one word per node: its number and region, then `!` if it has been dead for
-    /// long, `?` if for a moment, `-` if it may not vote, `+` if it has just started, `<` if it
-    /// needs its peers to be near.
-    fn seats(voters: &[u64], learners: &[(u64, u64)], roster: &str) -> Seats {
-        let candidates = roster.split_whitespace().map(|word| {
-            let plain = word.trim_end_matches(['!', '?', '-', '+', '<']);
-            let (number, region) = plain.split_at(plain.find(char::is_alphabetic).unwrap());
-            let since = if word.contains('!') { 900 } else { 990 + u64::from(word.contains('+')) };
-            Candidate {
-                instance: Instance(number.parse().unwrap()),
-                region: region.parse().unwrap(),
-                may_vote: !word.contains('-'),
-                alive: !word.contains(['!', '?']),
-                since: Moment::at(Duration::from_secs(since)),
-                tolerates_distance: !word.contains('<'),
-            }
-        });
-        let learner = |(number, behind): &(u64, u64)| Learner {
-            instance: Instance(*number),
-            matched: Some(COMMITTED - behind),
-        };
-        Seats {
-            me: Instance(1),
-            voters: voters.iter().copied().map(Instance).collect(),
-            learners: learners.iter().map(learner).collect(),
-            joint: false,
-            membership_index: COMMITTED - 2,
-            committed: COMMITTED,
-            candidates: candidates.collect(),
-            rules: Rules::default(),
-        }
-    }
-
-    fn add(number: u64) -> Option<Step> {
-        Some(Step::AddLearner(Instance(number)))
-    }
-
-    fn promote(number: u64) -> Option<Step> {
-        Some(Step::Promote(Instance(number)))
-    }
-
-    fn swap(voter: u64, learner: u64) -> Option<Step> {
-        Some(Step::Swap { voter: Instance(voter), learner: Instance(learner) })
-    }
-
-    fn remove(number: u64) -> Option<Step> {
-        Some(Step::Remove(Instance(number)))
-    }
-
-    #[test]
-    fn one_step_is_chosen_for_every_view() {
-        let cases: &[Case] = &[
-            ("alone", &[1], &[], "1a", None),
-            ("two nodes, one voter", &[1], &[], "1a 2a", None),
-            ("grow, other region first", &[1], &[], "1a 2a 3b", add(3)),
-            ("grow in pairs", &[1], &[(3, 0)], "1a 2a 3b", add(2)),
-            ("wait for both", &[1], &[(2, 900), (3, 0)], "1a 2a 3b", None),
-            ("both are ready", &[1], &[(2, 64), (3, 0)], "1a 2a 3b", promote(3)),
-            ("one behind by one too many", &[1], &[(2, 65), (3, 0)], "1a 2a 3b", None),
-            ("then the other", &[1, 3], &[(2, 10)], "1a 2a 3b", promote(2)),
-            ("three are enough for six", &[1, 2, 3], &[], "1a 2b 3c 4a 5b 6c", None),
-            ("seven call for five", &[1, 2, 3], &[], "1a 2b 3c 4a 5b 6c 7d", add(7)),
-            ("five stay while five can", &[1, 2, 3, 4, 5], &[], "1a 2a 3a 4a 5a", None),
-            ("a restart shrinks nothing", &[1, 2, 3, 4, 5], &[], "1a 2a 3a 4a 5a?", None),
-            ("four of five left", &[1, 2, 3, 4, 5], &[], "1a 2a 3a 4a 5a!", remove(5)),
-            ("and on to three", &[1, 2, 3, 4], &[], "1a 2b 3b 4a 5a!", remove(4)),
-            ("pure edges never vote", &[1], &[], "1a 2a- 3b-", None),
-            ("the dead are not chosen", &[1], &[], "1a 2a 3a 4b? 5b!", add(2)),
-            ("a dead voter, a spare", &[1, 2, 3], &[], "1a 2b 3c! 4b 5c", add(5)),
-            ("replaced before removed", &[1, 2, 3], &[(5, 0)], "1a 2b 3c! 4b 5c", promote(5)),
-            ("the spare is behind", &[1, 2, 3], &[(5, 65)], "1a 2b 3c! 4b 5c", None),
-            ("then removed", &[1, 2, 3, 5], &[], "1a 2b 3c! 4b 5c", remove(3)),
-            ("dead, but not for long", &[1, 2, 3], &[], "1a 2b 3c? 4b 5c", None),
-            ("dead, and no spare", &[1, 2, 3], &[], "1a 2b 3c!", None),
-            ("gone from the roster at once", &[1, 2, 3], &[], "1a 2b 4c", remove(3)),
-            ("and replaced afterwards", &[1, 2], &[], "1a 2b 4c", add(4)),
-            ("a voter that may not vote", &[1, 2, 3], &[], "1a 2b 3c- 4c", add(4)),
-            ("is removed once replaced", &[1, 2, 3, 4], &[], "1a 2b 3c- 4c", remove(3)),
-            ("the roster shrank", &[1, 2, 3], &[], "1a 2b", remove(3)),
-            ("and on to one", &[1, 2], &[], "1a 2b", remove(2)),
-            ("no quorum", &[1, 2, 3], &[], "1a 2b! 3c! 4a 5b", None),
-            ("never below a living quorum", &[1, 2, 3, 4, 5], &[], "1a 2b 3c- 4a? 5b?", None),
-            ("even, and no node to add", &[1, 2], &[], "1a 2b 3c!", remove(2)),
-            ("even, the third is restarting", &[1, 2], &[], "1a 2b 3c?", None),
-            ("a dead learner stays", &[1, 2, 3], &[(4, 900)], "1a 2b 3c 4a!", None),
-            ("one that catches up stays", &[1, 2, 3], &[(4, 900)], "1a 2b 3c 4a", None),
-            ("one that missed its demotion stays", &[1, 2, 3], &[(4, 3)], "1a 2b 3c 4a", None),
-            ("one that has it is removed", &[1, 2, 3], &[(4, 2)], "1a 2b 3c 4a", remove(4)),
-            ("one with the log is removed", &[1, 2, 3], &[(4, 0)], "1a 2b 3c 4a", remove(4)),
-            ("a learner outside the roster", &[1, 2, 3], &[(4, 900)], "1a 2b 3c", remove(4)),
-            ("a learner dead for a moment", &[1], &[(2, 0), (3, 0)], "1a 2a? 3b 4a", add(4)),
-            ("this leader left the roster", &[1, 2, 3], &[], "2b 3c 4a", add(4)),
-            ("and goes last", &[1, 2, 3, 4, 5], &[], "2b 3c 4a 6a", remove(5)),
-            ("a second region gets the log", &[1, 2, 3], &[], "1a 2a 3a 4b", add(4)),
-            ("catches up", &[1, 2, 3], &[(4, 65)], "1a 2a 3a 4b", None),
-            ("and gets a vote", &[1, 2, 3], &[(4, 0)], "1a 2a 3a 4b", swap(3, 4)),
-            ("but not two of three", &[1, 2, 4], &[], "1a 2a 3a 4b 5b", None),
-            ("no swap with a new process", &[1, 2, 3], &[], "1a 2a 3a 4b+", None),
-            ("nor with an edge", &[1, 2, 3], &[], "1a 2a 3a 4b-", None),
-            ("nor while a voter is down", &[1, 2, 3], &[(4, 9)], "1a 2a? 3a 4b", None),
-            ("nor with a node that must be near", &[1, 2, 3], &[], "1a 2a 3a 4b<", None),
-            ("nor beside such a voter", &[1, 2, 3], &[], "1a 2a< 3a 4b", None),
-        ];
-        for (what, voters, learners, roster, expect) in cases {
-            let view = seats(voters, learners, roster);
-            assert_eq!(next_step(NOW, &view), *expect, "{what}");
-        }
-    }
-
-    #[test]
-    fn a_silent_learner_gets_no_vote_however_short_the_log_is() {
-        let mut view = Seats { committed: 9, ..seats(&[1], &[(2, 0), (3, 0)], "1a 2a 3b") };
-        view.learners[1].matched = None;
-        assert_eq!(next_step(NOW, &view), None);
-    }
-
-    #[test]
-    fn a_half_done_change_is_completed_first() {
-        let view = Seats { joint: true, ..seats(&[1, 2, 3], &[], "1a 2b 3c! 4c") };
-        assert_eq!(next_step(NOW, &view), Some(Step::Settle));
-    }
-
-    /// Applies steps until there are none; a learner has the log at once.
-    fn settle(mut view: Seats) -> Vec<u64> {
-        for _ in 0..50 {
-            let Some(step) = next_step(NOW, &view) else {
-                return view.voters.iter().map(|voter| voter.0).collect();
-            };
-            match step {
-                Step::Settle => view.joint = false,
-                Step::AddLearner(instance) => {
-                    view.learners.push(Learner { instance, matched: Some(COMMITTED) });
-                }
-                Step::Promote(instance) => {
-                    view.learners.retain(|learner| learner.instance != instance);
-                    view.voters.push(instance);
-                }
-                Step::Swap { voter, learner } => {
-                    view.learners.retain(|one| one.instance != learner);
-                    view.learners.push(Learner { instance: voter, matched: Some(COMMITTED) });
-                    view.voters.retain(|one| *one != voter);
-                    view.voters.push(learner);
-                }
-                Step::Remove(instance) => {
-                    view.learners.retain(|learner| learner.instance != instance);
-                    if view.voters.contains(&instance) {
-                        view.voters.retain(|voter| *voter != instance);
-                        view.learners.push(Learner { instance, matched: Some(COMMITTED) });
-                    }
-                }
-            }
-        }
-        unreachable!("the steps never end: {view:?}")
-    }
-
-    #[test]
-    fn the_steps_end_at_an_odd_count_spread_over_the_regions() {
-        let cases: &[(&[u64], &str, &[u64])] = &[
-            (&[1], "1a 2a 3a 4b 5c", &[1, 4, 5]),
-            (&[1], "1a 2a 3a 4a 5b 6b 7b", &[1, 5, 2, 6, 3]),
-            (&[1, 2, 3], "1a 2a! 3b 4a 5c", &[1, 3, 5]),
-            (&[1, 2, 3, 4, 5], "1a 2a! 3b! 4a 5c", &[1, 4, 5]),
-            (&[1, 2, 3], "1a", &[1, 2, 3]),
-            (&[1, 2], "1a 2b 3c!", &[1]),
-            (&[1, 2, 3], "1a 2a 3a 4b 5b 6c", &[1, 4, 6]),
-            (&[1, 2, 3, 4, 5], "1a 2a 3a 4a 5a 6b 7b 8c", &[1, 2, 6, 8, 7]),
-        ];
-        for (voters, roster, expect) in cases {
-            assert_eq!(settle(seats(voters, &[], roster)), *expect, "{roster}");
-        }
-    }
-}
+mod tests;

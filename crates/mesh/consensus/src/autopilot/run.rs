@@ -45,7 +45,7 @@ pub async fn run(
         let Some(view) = look(&group, &*roster, rules) else { continue };
         let Some(step) = next_step(clock(), &view) else { continue };
         let said = describe(step, &*roster);
-        match obey(&group, step).await {
+        match obey(&group, &view, step).await {
             Ok(()) => tracing::info!("{said}"),
             Err(error) => tracing::warn!(%error, "not yet: {said}"),
         }
@@ -56,6 +56,7 @@ pub async fn run(
 fn describe(step: Step, roster: &dyn Roster) -> String {
     match step {
         Step::Settle => "completed the change of voters that an earlier leader began".to_owned(),
+        Step::TransferLeadership => "another voter leads, since this node retires".to_owned(),
         Step::AddLearner(peer) => format!("{} gets the log, and may vote later", roster.name(peer)),
         Step::Promote(peer) => format!("{} votes from now on", roster.name(peer)),
         Step::Swap { voter, learner } => {
@@ -86,9 +87,12 @@ fn look(group: &Group, roster: &dyn Roster, rules: Rules) -> Option<Seats> {
     })
 }
 
-async fn obey(group: &Group, step: Step) -> Result<(), ChangeError> {
+async fn obey(group: &Group, view: &Seats, step: Step) -> Result<(), ChangeError> {
     match step {
         Step::Settle => group.settle(CHANGE_DEADLINE).await,
+        Step::TransferLeadership => {
+            group.transfer_leadership(&view.successors(), CHANGE_DEADLINE).await.map(drop)
+        }
         Step::AddLearner(peer) => group.add_learner(peer, CHANGE_DEADLINE).await,
         Step::Promote(peer) => group.promote(peer, CHANGE_DEADLINE).await,
         Step::Swap { voter, learner } => group.swap(voter, learner, CHANGE_DEADLINE).await,
@@ -105,6 +109,7 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
+    use crate::autopilot::Service;
     use crate::mesh::Links;
 
     /// Nodes in one region, with those that are dead and since when.
@@ -122,6 +127,8 @@ mod tests {
                 instance: *instance,
                 region: region.clone(),
                 may_vote: true,
+                service: Service::Active,
+                claims_vote: false,
                 alive: !dead.contains(instance),
                 since: *self.since.read().unwrap(),
                 tolerates_distance: true,

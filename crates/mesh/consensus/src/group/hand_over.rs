@@ -52,7 +52,6 @@ impl Group {
     ) -> Result<Instance, ChangeError> {
         let progress = voters.iter().filter_map(|voter| Some((self.matched(*voter)?, *voter)));
         let (_, successor) = progress.max().ok_or(ChangeError::NoQuorum)?;
-        self.stand_aside();
         let asked = self.raft().trigger().transfer_leader(successor.0).await;
         asked.map_err(|_| ChangeError::Stopped)?;
         let mut roles = self.changes();
@@ -65,6 +64,15 @@ impl Group {
     pub fn is_only_voter(&self, instance: Instance) -> bool {
         let role = self.role();
         !role.joint && role.voters == [instance]
+    }
+
+    /// Whether a committed change has left `instance` neither voter nor learner, and this node is
+    /// not about to choose a successor.
+    pub fn is_outside(&self, instance: Instance) -> bool {
+        let role = self.role();
+        let is_settled = !role.joint && role.membership_index <= role.committed;
+        let is_member = role.voters.contains(&instance) || role.learners.contains(&instance);
+        is_settled && !is_member && !self.hands_over()
     }
 
     /// Whether this node is handing its vote over, or has.

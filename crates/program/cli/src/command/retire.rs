@@ -19,11 +19,11 @@ const SETTLING: Duration = Duration::from_secs(1);
 /// Steps in a second, so that the bytes do not come in bursts.
 const STEPS: u64 = 4;
 
-/// Hand a node's cache over, before it leaves for good.
+/// Hand a node's cache and vote over, before it leaves for good.
 ///
 /// The node is drained. Its versioned files and popular objects are copied to their new owners, and
-/// the others as far as those have room. The command says when the node can be stopped. It is safe
-/// to interrupt and to repeat; `shoal undrain` takes the node back.
+/// the others as far as those have room. Its vote moves to another node. The command says when the
+/// node can be stopped. It is safe to interrupt and to repeat; `shoal undrain` takes the node back.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The node.

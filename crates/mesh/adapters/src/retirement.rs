@@ -1,0 +1,62 @@
+//! Takes the vote of a node that retires, and says when it can go.
+//!
+//! The log only says that a node is drained. That it retires, the command tells the voters again and
+//! again until the vote has moved. From then on the log is enough: a drained node gets no vote.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use consensus::autopilot::Service;
+use control::State;
+use model::{LogPosition, NodeName};
+use wire::members::VoteStatus;
+
+use crate::Node;
+use crate::secrets::VoterSecret;
+
+/// How long a quorum may take to confirm that this node leads.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The nodes that retire, each with the position of its drain. `undrain` ends a retirement.
+#[derive(Default)]
+pub struct Retirements(Mutex<BTreeMap<NodeName, LogPosition>>);
+
+/// Notes that the node `name` retires, and says how far that has got.
+pub async fn release_vote(
+    node: &Node,
+    secrets: &[Arc<dyn VoterSecret>],
+    name: &NodeName,
+) -> VoteStatus {
+    let Node { group, follow, retirements, .. } = node;
+    retirements.note(&follow.replica.state(), name);
+    let leads = group.role().leads && group.confirm_leadership(CONFIRM_TIMEOUT).await.is_ok();
+    let state = follow.replica.state();
+    // In this order, and not a learner either: a promotion may have been decided before the drain.
+    let is_released = state.draining_since(name).is_some()
+        && state.member(name).is_some_and(|member| group.is_outside(member.instance));
+    VoteStatus {
+        is_released: leads.then_some(is_released),
+        is_needed: group.role().voter || secrets.iter().any(|secret| secret.version().is_some()),
+    }
+}
+
+impl Retirements {
+    pub(crate) fn service_of(&self, state: &State, name: &NodeName) -> Service {
+        match state.draining_since(name) {
+            None => Service::Active,
+            Some(since) if self.lock().get(name) == Some(&since) => Service::Retiring,
+            Some(_) => Service::Drained,
+        }
+    }
+
+    fn note(&self, state: &State, name: &NodeName) {
+        let mut all = self.lock();
+        all.retain(|name, since| state.draining_since(name) == Some(*since));
+        all.extend(state.draining_since(name).map(|since| (name.clone(), since)));
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeName, LogPosition>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,73 @@
+//! Queries for nodes that retire or restart. All need [`MEMBERS_PROTOCOL`].
+
+use std::time::Duration;
+
+use model::NodeName;
+use serde::{Deserialize, Serialize};
+
+use crate::query::{Limits, query};
+
+/// The first protocol with these queries.
+pub const MEMBERS_PROTOCOL: u16 = 7;
+
+const LIMITS: Limits =
+    Limits { request_bytes: 256, response_bytes: 64, timeout: Duration::from_secs(4) };
+
+/// Tells a node that this drained one retires. It goes to that node, and to all voters.
+#[derive(Serialize, Deserialize)]
+pub struct ReleaseVote(pub NodeName);
+query!("members.release_vote", ReleaseVote => VoteStatus, LIMITS);
+
+/// The response to [`ReleaseVote`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VoteStatus {
+    /// Whether the retiring node has no vote, and will get none. Only the leader says that.
+    pub is_released: Option<bool>,
+    /// Whether the responding node takes itself for a voter, or holds secrets of the voters.
+    pub is_needed: bool,
+}
+
+/// Why a retiring node cannot go yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pending {
+    /// No leader with a quorum has responded.
+    Leader,
+    /// It still has its vote.
+    Vote,
+    /// No voter has confirmed its secrets, or it has not responded.
+    Secrets,
+}
+
+impl Pending {
+    /// What is missing by the `responses` to one [`ReleaseVote`] of the node `retiring`.
+    pub fn of(retiring: &NodeName, responses: &[(NodeName, VoteStatus)]) -> Option<Pending> {
+        let is_free = responses.iter().any(|(name, it)| name == retiring && !it.is_needed);
+        match responses.iter().filter_map(|(_, it)| it.is_released).min() {
+            None => Some(Pending::Leader),
+            Some(false) => Some(Pending::Vote),
+            Some(true) => (!is_free).then_some(Pending::Secrets),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_can_go_once_the_leader_and_the_node_itself_say_so() {
+        let of = |name: &str, is_released, is_needed| {
+            (name.parse().unwrap(), VoteStatus { is_released, is_needed })
+        };
+        let released = of("leader", Some(true), true);
+        for (responses, expected) in [
+            (vec![of("old", None, false)], Some(Pending::Leader)),
+            (vec![of("old", None, false), of("leader", Some(false), true)], Some(Pending::Vote)),
+            (vec![of("old", None, true), released.clone()], Some(Pending::Secrets)),
+            (vec![of("other", None, false), released.clone()], Some(Pending::Secrets)),
+            (vec![of("old", None, false), released], None),
+        ] {
+            assert_eq!(Pending::of(&"old".parse().unwrap(), &responses), expected);
+        }
+    }
+}

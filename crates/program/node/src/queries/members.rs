@@ -1,0 +1,14 @@
+//! Answers queries about nodes that retire or restart.
+
+use std::sync::Arc;
+
+use follow::nodes::Handlers;
+use wire::members::ReleaseVote;
+
+use super::Sources;
+
+pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
+    handlers.add(node, |node, ReleaseVote(name)| async move {
+        Ok(adapters::release_vote(&node.member, &node.voter_secrets, &name).await)
+    });
+}
