@@ -5,13 +5,13 @@
 //! After changing to a better parent, the node acknowledges to the former one until its lease comes
 //! from the new parent. Then it releases the former one (R12).
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, Either, select};
+use futures_util::future::{BoxFuture, Either, join, select};
 use futures_util::stream::{BoxStream, FuturesUnordered};
 use futures_util::{FutureExt, StreamExt};
-use model::limits::SNAPSHOT_BYTES_MAX;
 use model::{LogPosition, NodeName};
 use wire::log::{Down, Subscribe};
 
@@ -20,12 +20,12 @@ use crate::apply::ApplyError;
 use crate::early_purge::Origin;
 use crate::ports::{Channel, Disconnected};
 use crate::run_while::run_while;
-use crate::{Follow, early_purge, parents, persist};
+use crate::{Follow, catch_up, early_purge, parents, persist};
 
 /// A parent that has sent nothing for this long is given up.
-const SILENCE: Duration = Duration::from_millis(1_750);
+pub(crate) const SILENCE: Duration = Duration::from_millis(1_750);
 /// The same while it is known to have more: a large frame may be on its way.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between two tries when no parent is available.
 const RETRY: Duration = Duration::from_millis(100);
 /// How often the choice of parent is checked while following one.
@@ -47,6 +47,11 @@ enum Parted {
 
 /// Follows the best parent, for as long as the node runs.
 pub(crate) async fn follow(node: &Follow) {
+    let has_parent = AtomicBool::new(false);
+    join(follow_parents(node, &has_parent), catch_up::run(node, &has_parent)).await;
+}
+
+async fn follow_parents(node: &Follow, has_parent: &AtomicBool) {
     let mut avoid: Vec<NodeName> = Vec::new();
     let mut former: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
     loop {
@@ -57,7 +62,7 @@ pub(crate) async fn follow(node: &Follow) {
             run_while(node.host.sleep(RETRY), &mut former).await;
             continue;
         };
-        match run_while(follow_one(node, &parent).boxed(), &mut former).await {
+        match run_while(follow_one(node, &parent, has_parent).boxed(), &mut former).await {
             Parted::Lost => avoid.push(parent),
             Parted::Better(outgoing, incoming) => {
                 avoid.clear();
@@ -85,7 +90,7 @@ fn candidates(node: &Follow) -> Vec<NodeName> {
     parents::choose(&node.name, node.group.role(), &node.members.peers(), node.seeds())
 }
 
-async fn follow_one(node: &Follow, parent: &NodeName) -> Parted {
+async fn follow_one(node: &Follow, parent: &NodeName, has_parent: &AtomicBool) -> Parted {
     let applied = node.replica.applied();
     let subscribe = Subscribe { applied, incarnation: node.incarnation };
     let opening = node.peers.follow(parent, subscribe);
@@ -94,12 +99,14 @@ async fn follow_one(node: &Follow, parent: &NodeName) -> Parted {
         Either::Left((Err(_), _)) | Either::Right(_) => return Parted::Lost,
     };
     let Channel { mut outgoing, mut incoming } = channel;
+    has_parent.store(true, Ordering::Relaxed);
     let better = {
         let down = std::pin::pin!(take(node, parent, &mut incoming));
         let up = std::pin::pin!(acknowledge::upward(node, &mut outgoing));
         let watch = std::pin::pin!(reconsider(node, parent));
         matches!(select(select(down, up), watch).await, Either::Right(_))
     };
+    has_parent.store(false, Ordering::Relaxed);
     if better { Parted::Better(outgoing, incoming) } else { Parted::Lost }
 }
 
@@ -142,13 +149,7 @@ async fn take_one(
     down: Down,
     snapshot: &mut Vec<u8>,
 ) -> Result<(), ApplyError> {
-    if let Some(position) = spoken_of(&down) {
-        node.hear_of(position);
-        let (given, present) = (position.epoch(), node.replica.epoch());
-        if given < present {
-            return Err(ApplyError::Outranked { given, present });
-        }
-    }
+    check_epoch(node, &down)?;
     match down {
         Down::Beat(applied) => node.confirm.hear(applied),
         Down::Grant(grant) => {
@@ -162,17 +163,22 @@ async fn take_one(
             node.confirm.hear(LogPosition::new(first.epoch(), last.saturating_sub(1)));
         }
         Down::Snapshot { position, part, last } => {
-            if snapshot.len() + part.len() > SNAPSHOT_BYTES_MAX {
-                return Err(ApplyError::TooLong(SNAPSHOT_BYTES_MAX));
-            }
-            snapshot.extend_from_slice(&part);
+            persist::snapshot_part(node, snapshot, &part, last).await?;
             if last {
-                persist::snapshot(node, std::mem::take(snapshot).into()).await?;
                 node.confirm.hear(position);
             }
         }
     }
     Ok(())
+}
+
+/// Notes the epoch of `down`, and refuses one that has ended.
+pub(crate) fn check_epoch(node: &Follow, down: &Down) -> Result<(), ApplyError> {
+    let Some(position) = spoken_of(down) else { return Ok(()) };
+    node.hear_of(position);
+    let given = position.epoch();
+    let present = node.replica.epoch();
+    if given < present { Err(ApplyError::Outranked { given, present }) } else { Ok(()) }
 }
 
 /// The log position that the parent mentions.

@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 use model::LogPosition;
+use model::limits::SNAPSHOT_BYTES_MAX;
 
 use crate::Follow;
 use crate::apply::{ApplyError, after};
@@ -33,8 +34,21 @@ pub(crate) async fn entries(
     node.replica.apply_decoded(decoded).map(drop)
 }
 
-/// Stores and installs a snapshot.
-pub(crate) async fn snapshot(node: &Follow, snapshot: Bytes) -> Result<(), ApplyError> {
+/// Adds `part` to the parts `received` so far. With the last one, stores and installs the snapshot.
+pub(crate) async fn snapshot_part(
+    node: &Follow,
+    received: &mut Vec<u8>,
+    part: &[u8],
+    is_last: bool,
+) -> Result<(), ApplyError> {
+    if received.len() + part.len() > SNAPSHOT_BYTES_MAX {
+        return Err(ApplyError::TooLong(SNAPSHOT_BYTES_MAX));
+    }
+    received.extend_from_slice(part);
+    if is_last { snapshot(node, std::mem::take(received).into()).await } else { Ok(()) }
+}
+
+async fn snapshot(node: &Follow, snapshot: Bytes) -> Result<(), ApplyError> {
     let state = node.replica.decode(&snapshot)?;
     if state.applied() > node.shelf.last() {
         node.shelf.replace(state.applied(), snapshot);

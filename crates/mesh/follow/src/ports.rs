@@ -113,6 +113,13 @@ pub trait Peers: Send + Sync {
         to: &NodeName,
         subscribe: Subscribe,
     ) -> BoxFuture<'static, Result<Channel, Disconnected>>;
+    /// Opens such a stream to a regional or shield that this node is connected to, whether its
+    /// roster lists that one or not. Each `turn` takes the next of them.
+    fn follow_connected(
+        &self,
+        turn: usize,
+        subscribe: Subscribe,
+    ) -> BoxFuture<'static, Result<Channel, Disconnected>>;
 }
 
 /// A node of the roster, as gossip describes it.

@@ -129,6 +129,14 @@ impl Peers for Quiet {
     ) -> BoxFuture<'static, Result<Channel, Disconnected>> {
         pending().boxed()
     }
+
+    fn follow_connected(
+        &self,
+        _: usize,
+        _: Subscribe,
+    ) -> BoxFuture<'static, Result<Channel, Disconnected>> {
+        Box::pin(std::future::pending())
+    }
 }
 
 impl Members for Quiet {

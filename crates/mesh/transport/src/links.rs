@@ -63,12 +63,16 @@ pub enum Target {
     Instance(NodeName, Instance),
     /// Any node of our mesh that answers at this address.
     Seed(SocketAddr),
+    /// The node that [`Links::connected`] has listed, whatever the directory has under its name.
+    Connected(NodeName, Instance),
 }
 
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Target::Node(name) | Target::Instance(name, _) => fmt::Display::fmt(name, f),
+            Target::Node(name) | Target::Instance(name, _) | Target::Connected(name, _) => {
+                fmt::Display::fmt(name, f)
+            }
             Target::Seed(address) => fmt::Display::fmt(address, f),
         }
     }
@@ -150,6 +154,13 @@ impl Links {
         links
             .filter_map(|it| Some((it.peer.name.clone(), path_rtt(&it.connection)?)))
             .collect_tree()
+    }
+
+    /// The peers that this node has connected to.
+    pub fn connected(&self) -> Vec<PeerIdentity> {
+        let us = &self.0.dialler.presence.us.identity.name;
+        let peers = self.0.dialler.control_links().into_iter().map(|link| link.peer.clone());
+        peers.filter(|peer| peer.name != *us).collect()
     }
 
     /// The identity of a peer, and the protocol version used with it.
@@ -241,6 +252,12 @@ impl Links {
                 link if link.peer.instance == *instance => Ok(link),
                 _ => Err(LinkError::Replaced(name.clone())),
             },
+            Target::Connected(name, instance) => {
+                assert_eq!(lane, Lane::Control, "only these connections are listed");
+                let mut links = self.0.dialler.control_links().into_iter();
+                let link = links.find(|it| it.peer.name == *name && it.peer.instance == *instance);
+                link.ok_or_else(|| LinkError::Unknown(name.clone()))
+            }
         }
     }
 

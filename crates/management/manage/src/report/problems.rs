@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use control::State;
 use model::sort::{self, CollectTree};
-use model::{Certificate, CertificateOrigin, Distribution, LogPosition, Right, Token};
+use model::{Certificate, CertificateOrigin, Distribution, LogPosition, NodeName, Right, Token};
 use wire::history::DAY;
 use wire::incidents::{Expiry, ExpiryKind, GetNodeReport, NodeReport};
 
@@ -52,8 +52,13 @@ impl Session {
             peers.iter().filter(|it| it.tiers.may_vote() && (it.votes || it.protocol.is_none()));
         let (live, dead): (Vec<_>, Vec<_>) = voters.partition(|it| it.alive);
         let dead = Vec::from_iter(dead.iter().map(|it| it.name.as_str()));
+        // A leader without a quorum goes on leading, but has no lease.
+        let lease_of = |leader: &NodeName| self.process.facts().get(leader)?.0.lease;
+        let has_quorum = |leader: &NodeName| {
+            dead.len() < live.len() || lease_of(leader).is_some_and(|it| it <= self.state().lease())
+        };
         let cause = match dead.len() {
-            count if count < live.len() && leader(&peers).is_some() => {
+            _ if leader(&peers).is_some_and(|it| has_quorum(&it)) => {
                 format!("node {} has no lease", self.me.name)
             }
             0 => "the mesh has no leader".to_owned(),

@@ -64,14 +64,33 @@ impl follow::Peers for Commands {
         to: &NodeName,
         subscribe: Subscribe,
     ) -> BoxFuture<'static, Result<follow::Channel, Disconnected>> {
-        let (links, target) = (self.links.clone(), Target::Node(to.clone()));
-        async move {
-            let mut channel = links.open(&target, Kind::Follow).await.map_err(gone)?;
-            channel.sender.send(subscribe.encode()).await.map_err(gone)?;
-            Ok(story_channel(channel))
-        }
-        .boxed()
+        subscribe_to(self.links.clone(), Target::Node(to.clone()), subscribe).boxed()
     }
+
+    fn follow_connected(
+        &self,
+        turn: usize,
+        subscribe: Subscribe,
+    ) -> BoxFuture<'static, Result<follow::Channel, Disconnected>> {
+        let links = self.links.clone();
+        Box::pin(async move {
+            let mut sources = links.connected();
+            sources.retain(|peer| peer.tiers.may_vote());
+            let none = || Disconnected("no regional or shield is connected".into());
+            let source = sources.swap_remove(turn.checked_rem(sources.len()).ok_or_else(none)?);
+            subscribe_to(links, Target::Connected(source.name, source.instance), subscribe).await
+        })
+    }
+}
+
+async fn subscribe_to(
+    links: Links,
+    to: Target,
+    subscribe: Subscribe,
+) -> Result<follow::Channel, Disconnected> {
+    let mut channel = links.open(&to, Kind::Follow).await.map_err(gone)?;
+    channel.sender.send(subscribe.encode()).await.map_err(gone)?;
+    Ok(story_channel(channel))
 }
 
 /// Converts a channel for `follow`.

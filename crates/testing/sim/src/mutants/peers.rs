@@ -110,6 +110,14 @@ impl follow::Peers for Twister {
         let (twist, channel) = (self.twist.clone(), self.inner.follow(to, subscribe));
         channel.map(move |channel| channel.map(|channel| twist(channel))).boxed()
     }
+
+    fn follow_connected(
+        &self,
+        turn: usize,
+        subscribe: Subscribe,
+    ) -> BoxFuture<'static, Result<Channel, Disconnected>> {
+        self.inner.follow_connected(turn, subscribe)
+    }
 }
 
 fn edit_up(channel: Channel, mut edit: impl FnMut(Up) -> Option<Up> + Send + 'static) -> Channel {

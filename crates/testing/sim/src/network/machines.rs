@@ -69,6 +69,26 @@ impl Network {
             && self.believed_address(way).is_some_and(|known| known != self.address(way.to))
     }
 
+    /// The regionals and shields that `node` has a connection to. Gossip opens one between two
+    /// processes if the roster of either lists the other.
+    pub(super) fn connected_sources(&self, node: usize) -> Vec<usize> {
+        let state = self.lock();
+        let lists = |one: usize, other: usize| {
+            let roster = state.listeners.get(&one).map(|it| it.follow.replica.state());
+            roster.is_some_and(|it| it.member(self.setting.name(other)).is_some())
+        };
+        if state.listeners.get(&node).is_some_and(|it| it.mutant == Some(Mutant::OnlyParents)) {
+            return Vec::new();
+        }
+        let is_source = |other: &usize| {
+            *other != node
+                && state.machines[*other].member.tiers.may_vote()
+                && state.cut(Way { from: node, to: *other }, self.setting.now()).is_none()
+                && (lists(node, *other) || lists(*other, node))
+        };
+        state.listeners.keys().copied().filter(is_source).collect()
+    }
+
     /// Tells both ends of `way` where the other is, if they run and can reach each other.
     pub(crate) fn introduce(&self, way: Way) {
         if self.setting.scenario.profile != Profile::Addresses {

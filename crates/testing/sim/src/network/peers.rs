@@ -191,6 +191,18 @@ impl follow::Peers for Caller {
         }
         .boxed()
     }
+
+    fn follow_connected(
+        &self,
+        turn: usize,
+        subscribe: Subscribe,
+    ) -> BoxFuture<'static, Result<Channel, Disconnected>> {
+        let sources = self.network.connected_sources(self.node);
+        match turn.checked_rem(sources.len()) {
+            Some(at) => self.follow(self.network.setting.name(sources[at]), subscribe),
+            None => future::ready(Err(Disconnected("no source is connected".into()))).boxed(),
+        }
+    }
 }
 
 /// Drops all purges that are sent ahead of the log.
