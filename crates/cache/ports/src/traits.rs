@@ -48,8 +48,12 @@ pub trait Host: Send + Sync {
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
     /// A random number.
     fn dice(&self) -> u128;
-    /// The wall clock, for `Date` arithmetic only.
+    /// The wall clock.
     fn wall(&self) -> SystemTime;
+    /// The same for `Date` and ages: corrected, if most other nodes have another time.
+    fn corrected_wall(&self) -> SystemTime {
+        self.wall()
+    }
     /// Runs `task` to its end, even if nobody waits for it.
     fn spawn(&self, task: BoxFuture<'static, ()>);
     /// Runs `job`, which only computes and for which no viewer waits, within a budget of CPU time.

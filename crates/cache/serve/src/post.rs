@@ -52,7 +52,7 @@ impl Posted {
             return None;
         }
         let mut headers = headers.clone();
-        caching::ensure_date(&mut headers, world.host.wall());
+        caching::ensure_date(&mut headers, world.host.corrected_wall());
         let policy = &request.behavior().cache_policy;
         let asked = policy::beyond_the_key(request.behavior(), &request.headers);
         let rules = request.rules(status, &headers);
@@ -63,7 +63,7 @@ impl Posted {
         let tags = caching::tags(&secret, &request.resolved.asked.host, &headers).ok()?;
         let received_at = world.host.now();
         let delay = received_at.since(requested_at);
-        let initial_age = caching::initial_age(&headers, world.host.wall(), delay);
+        let initial_age = caching::initial_age(&headers, world.host.corrected_wall(), delay);
         let headers = caching::reusable(&headers, policy).unwrap_or(headers);
         let as_of = match purge {
             None => as_of,

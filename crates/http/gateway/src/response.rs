@@ -1,8 +1,6 @@
 //! What every HTTP version does to the head of a response: it decides how the body is delimited,
 //! and makes the headers agree with that.
 
-use std::time::SystemTime;
-
 use http::header::{
     CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue, TRANSFER_ENCODING, UPGRADE,
 };
@@ -102,9 +100,8 @@ pub(crate) fn announce(headers: &mut HeaderMap, body: &Body) {
 }
 
 /// The value of `Date` for a response that has none (RFC 9110 §6.6.1).
-#[expect(clippy::disallowed_methods, reason = "for answers of ours, which `serve` never dated")]
 pub(crate) fn date() -> String {
-    httpdate::fmt_http_date(SystemTime::now())
+    httpdate::fmt_http_date(http_core::clock::now())
 }
 
 /// Whether a connection stays open after an exchange.

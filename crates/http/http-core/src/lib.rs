@@ -11,6 +11,7 @@ pub mod response;
 pub mod body;
 pub mod websocket;
 pub mod tls;
+pub mod clock;
 mod congestion;
 
 use std::io::{self, IoSlice};

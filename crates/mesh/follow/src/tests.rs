@@ -135,7 +135,7 @@ impl Peers for Quiet {
         _: usize,
         _: Subscribe,
     ) -> BoxFuture<'static, Result<Channel, Disconnected>> {
-        Box::pin(std::future::pending())
+        pending().boxed()
     }
 }
 

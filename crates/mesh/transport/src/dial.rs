@@ -6,28 +6,37 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, RwLock};
+use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::{self, Either};
 use model::NodeName;
 use model::limits::{CASTS_QUEUED_MAX, HANDSHAKE, LINKS_MAX};
-use quinn::{ClientConfig, ConnectionError, Endpoint};
+use quinn::{ClientConfig, ConnectionError, Endpoint, EndpointConfig};
 use tokio::select;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, warn};
 use wire::hello::{Kind, Lane};
 
-use crate::code;
 use crate::credit::{self, Outbox};
 use crate::error::{LinkError, Refused};
 use crate::greet::{self, Acquaintance};
-use crate::identity::{COMMON_NAME, canonical};
+use crate::identity::{COMMON_NAME, PeerIdentity, canonical};
 use crate::presence::Presence;
 use crate::pulse::Pulse;
+use crate::runtime::Batching;
 use crate::slot::{Link, Past, Slot};
 use crate::window::Budget;
+use crate::{code, socket};
+
+/// How much earlier a node's private address is dialled. Traffic to it often costs less.
+const PRIVATE_HEAD_START: Duration = Duration::from_millis(20);
+
+type Dialled = (quinn::Connection, Acquaintance);
 
 /// The connections that this node has opened.
 pub(crate) struct Dialler {
@@ -190,15 +199,49 @@ impl Dialler {
         }
     }
 
-    async fn dial(
+    /// Who answers at `address` when it is dialled from a new port. From the listening port, the
+    /// call would pass through the hole that the peer's own packets have opened in its NAT.
+    pub(crate) async fn call_back(&self, address: SocketAddr) -> Option<PeerIdentity> {
+        let socket = socket::bind((self.endpoint.local_addr().ok()?.ip(), 0).into()).ok()?;
+        let runtime = Arc::new(Batching::Always);
+        let endpoint = Endpoint::new(EndpointConfig::default(), None, socket, runtime).ok()?;
+        let (connection, met) = self.dial_from(&endpoint, address, Lane::Control).await.ok()?;
+        connection.close(code::GOODBYE, b"called back");
+        Some(met.peer)
+    }
+
+    /// Connects to the node that advertises `address`: there, or at its private address.
+    async fn dial(&self, address: SocketAddr, lane: Lane) -> Result<Dialled, LinkError> {
+        let public = self.dial_from(&self.endpoint, address, lane);
+        let Some((name, private)) = self.presence.us.directory.private_address(address) else {
+            return public.await;
+        };
+        let private = pin!(async {
+            let dialled = self.dial_from(&self.endpoint, private, lane).await.ok();
+            // In this network, the address may be another machine's.
+            dialled.filter(|(_, met)| met.peer.name == name)
+        });
+        let public = pin!(async {
+            sleep(PRIVATE_HEAD_START).await;
+            public.await
+        });
+        match future::select(private, public).await {
+            Either::Left((Some(dialled), _)) | Either::Right((Ok(dialled), _)) => Ok(dialled),
+            Either::Left((None, public)) => public.await,
+            Either::Right((Err(error), private)) => private.await.ok_or(error),
+        }
+    }
+
+    async fn dial_from(
         &self,
+        endpoint: &Endpoint,
         address: SocketAddr,
         lane: Lane,
-    ) -> Result<(quinn::Connection, Acquaintance), LinkError> {
+    ) -> Result<Dialled, LinkError> {
         let unreachable = |end| LinkError::Unreachable(address, end);
         let dial = async {
             let config = self.config.read().expect("nothing panics while it is held").clone();
-            let dialled = self.endpoint.connect_with(config, address, COMMON_NAME);
+            let dialled = endpoint.connect_with(config, address, COMMON_NAME);
             let connecting = dialled.map_err(|error| LinkError::Address(address, error))?;
             let connection = connecting.await.map_err(unreachable)?;
             match greet::introduce(&self.presence.us, &connection, lane).await {

@@ -23,6 +23,7 @@ use crate::credit::{self, Inbox};
 use crate::enrol::{self, Porch};
 use crate::error::{LinkError, Refused};
 use crate::greet::{self, Acquaintance};
+use crate::identity::{PeerIdentity, canonical};
 use crate::join::message;
 use crate::presence::{Left, Presence};
 use crate::service::Service;
@@ -140,7 +141,7 @@ impl Host {
             |(send, receive)| {
                 let mut channel = Channel::accepted(send, receive, guest.peer.protocol);
                 channel.sender.inbox = inbox.clone();
-                Arc::clone(self).two_way(Arc::clone(guest), channel)
+                Arc::clone(self).two_way(Arc::clone(guest), connection.clone(), channel)
             },
         );
         let one_way = async {
@@ -160,7 +161,12 @@ impl Host {
         }
     }
 
-    async fn two_way(self: Arc<Self>, guest: Arc<Acquaintance>, mut channel: Channel) {
+    async fn two_way(
+        self: Arc<Self>,
+        guest: Arc<Acquaintance>,
+        connection: Connection,
+        mut channel: Channel,
+    ) {
         let served = async {
             let kind = channel.receiver.kind().await?;
             if let Err(Refused(reason)) = self.admit(&guest, kind) {
@@ -168,7 +174,12 @@ impl Host {
                 return Box::pin(channel.sender.refuse(&reason)).await;
             }
             match kind.shape() {
-                Shape::Call => Box::pin(self.answer(&guest, kind, channel)).await,
+                Shape::Call => {
+                    // A connection outlasts a change of the peer's address.
+                    let address = canonical(connection.remote_address());
+                    let from = PeerIdentity { address, ..guest.peer.clone() };
+                    Box::pin(self.answer(from, kind, channel)).await
+                }
                 Shape::Channel => {
                     channel.sender.admit();
                     self.service.channel(guest.peer.clone(), kind, channel).await;
@@ -184,7 +195,7 @@ impl Host {
 
     async fn answer(
         &self,
-        guest: &Acquaintance,
+        from: PeerIdentity,
         kind: Kind,
         channel: Channel,
     ) -> Result<(), LinkError> {
@@ -193,7 +204,7 @@ impl Host {
         let stopped = sender.stopped();
         let answered = select! {
             biased;
-            answered = self.service.call(guest.peer.clone(), kind, request) => answered,
+            answered = self.service.call(from, kind, request) => answered,
             () = stopped => return Err(LinkError::Stopped),
         };
         match answered {

@@ -198,6 +198,12 @@ impl Links {
         self.link(to, kind.lane()).await?.open(kind).await
     }
 
+    /// Whether a connection from a new port reaches this very `peer` at `address`.
+    pub async fn reaches(&self, peer: &PeerIdentity, address: SocketAddr) -> bool {
+        let met = self.0.dialler.call_back(address).await;
+        met.is_some_and(|met| met.name == peer.name && met.instance == peer.instance)
+    }
+
     /// Opens a connection for bodies before one is needed.
     pub async fn prepare(&self, to: &Target) -> Result<(), LinkError> {
         self.link(to, Lane::Bulk).await.map(drop)

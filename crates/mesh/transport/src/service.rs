@@ -33,6 +33,12 @@ pub trait Directory: Send + Sync + 'static {
     /// The address of a node, if any is known.
     fn address_of(&self, name: &NodeName) -> Option<SocketAddr>;
 
+    /// The node that advertises `address`, and a private address at which it may be reached too.
+    fn private_address(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr)> {
+        let _ = address;
+        None
+    }
+
     /// What this node says of itself after its hello.
     fn introduction(&self) -> Option<Introduction> {
         None

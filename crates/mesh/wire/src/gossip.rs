@@ -172,6 +172,8 @@ pub struct Facts {
     pub https_port: Option<u16>,
     /// The address for operators.
     pub admin: Option<SocketAddr>,
+    /// The address of its machine, if it advertises one that a peer has seen; since protocol 7.
+    pub private: Option<SocketAddr>,
     /// Its RTTs to some of its peers.
     pub rtts: Vec<PeerRtt>,
     /// Served requests for each tier, in rank order.
@@ -228,6 +230,7 @@ impl Facts {
             ("http", address(self.http)),
             ("https", number(self.https_port.map(u64::from))),
             ("admin", address(self.admin)),
+            ("private", address(self.private)),
             ("peer-rtts", PeerRtt::write_all(&self.rtts)),
             ("served", served.join(" ")),
             ("lease", self.lease.map(lease).unwrap_or_default()),
@@ -262,6 +265,7 @@ impl Facts {
                 "http" => facts.http = value.parse().ok(),
                 "https" => facts.https_port = value.parse().ok(),
                 "admin" => facts.admin = value.parse().ok(),
+                "private" => facts.private = value.parse().ok(),
                 "peer-rtts" => facts.rtts = PeerRtt::read_all(value),
                 "served" => facts.served = read_served(value),
                 "lease" => facts.lease = value.parse().ok().map(Duration::from_millis),
@@ -356,6 +360,7 @@ mod tests {
             http: "127.0.0.1:80".parse().ok(),
             https_port: Some(443),
             admin: None,
+            private: "10.0.0.7:7400".parse().ok(),
             rtts: vec![PeerRtt { peer: 7, rtt: Duration::from_millis(90) }],
             served: [Served { requests: 10, hits: 7 }, Served::default(), Served::default()],
             lease: Some(Duration::from_millis(1500)),

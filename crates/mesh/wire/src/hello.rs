@@ -106,11 +106,13 @@ pub enum Kind {
     Dial,
     /// One request about an entry of a cache, since protocol 6.
     Transfer,
+    /// One [`Observe`](crate::observation::Observe), since protocol 7.
+    Observe,
 }
 
 impl Kind {
     /// All kinds, in the order of their bytes.
-    pub const ALL: [Kind; 15] = [
+    pub const ALL: [Kind; 16] = [
         Kind::Gossip,
         Kind::Raft,
         Kind::Submit,
@@ -126,6 +128,7 @@ impl Kind {
         Kind::Query,
         Kind::Dial,
         Kind::Transfer,
+        Kind::Observe,
     ];
 
     /// The byte that opens a stream of this kind.
@@ -146,6 +149,7 @@ impl Kind {
             Kind::Query => 14,
             Kind::Dial => 15,
             Kind::Transfer => 16,
+            Kind::Observe => 17,
         }
     }
 
@@ -169,6 +173,7 @@ impl Kind {
             | Kind::Caches
             | Kind::Traffic
             | Kind::Routing
+            | Kind::Observe
             | Kind::Query => Lane::Control,
             Kind::Exchange | Kind::Dial | Kind::Transfer => Lane::Bulk,
         }
@@ -187,6 +192,7 @@ impl Kind {
             | Kind::Caches
             | Kind::Traffic
             | Kind::Routing
+            | Kind::Observe
             | Kind::Query => Shape::Call,
             Kind::Follow | Kind::Exchange | Kind::Dial | Kind::Transfer => Shape::Channel,
         }
@@ -211,6 +217,7 @@ impl fmt::Display for Kind {
             Kind::Query => "query",
             Kind::Dial => "dial",
             Kind::Transfer => "transfer",
+            Kind::Observe => "observe",
         })
     }
 }

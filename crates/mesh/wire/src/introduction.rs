@@ -19,6 +19,10 @@ pub struct Introduction {
     pub address: SocketAddr,
     /// Its log; none before it has formed or joined a mesh.
     pub log: Option<LogSummary>,
+    /// The address of its machine, if it advertises one that a peer has seen. It follows the other
+    /// fields only if it is set.
+    #[serde(skip)]
+    pub private: Option<SocketAddr>,
 }
 
 /// Tells the logs of two meshes apart that were formed under one name.
@@ -45,6 +49,9 @@ impl Introduction {
         introduction: Option<Introduction>,
     ) -> bytes::Bytes {
         match introduction.filter(|_| form == Form::Range) {
+            Some(introduction @ Introduction { private: Some(private), .. }) => {
+                codec::encode(&(greeting, introduction, private))
+            }
             Some(introduction) => codec::encode(&(greeting, introduction)),
             None => codec::encode(greeting),
         }
@@ -52,6 +59,11 @@ impl Introduction {
 
     /// The introduction in a `body` that begins with a `Greeting`, if the sender wrote one.
     pub fn decode_after<Greeting: DeserializeOwned>(body: &[u8]) -> Option<Introduction> {
+        let all =
+            codec::decode_start::<(Greeting, Introduction, SocketAddr)>(body, HELLO_BYTES_MAX);
+        if let Ok((_, introduction, private)) = all {
+            return Some(Introduction { private: Some(private), ..introduction });
+        }
         let both = codec::decode_start::<(Greeting, Introduction)>(body, HELLO_BYTES_MAX);
         both.ok().map(|(_, introduction)| introduction)
     }
@@ -64,6 +76,7 @@ mod tests {
     const INTRODUCTION: Introduction = Introduction {
         address: SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 7)), 258),
         log: Some(LogSummary { id: 5, is_empty: true }),
+        private: None,
     };
 
     #[test]
@@ -75,6 +88,14 @@ mod tests {
         assert_eq!(Introduction::decode_after::<u8>(&body), Some(INTRODUCTION));
         let body = Introduction::after(&9_u8, Form::Single, Some(INTRODUCTION));
         assert_eq!(Introduction::decode_after::<u8>(&body), None);
+    }
+
+    #[test]
+    fn private_address_follows_what_older_programs_read() {
+        let longer = Introduction { private: Some(([10, 0, 0, 9], 1).into()), ..INTRODUCTION };
+        let body = Introduction::after(&9_u8, Form::Range, Some(longer));
+        assert!(body.starts_with(&Introduction::after(&9_u8, Form::Range, Some(INTRODUCTION))));
+        assert_eq!(Introduction::decode_after::<u8>(&body), Some(longer));
     }
 
     #[test]

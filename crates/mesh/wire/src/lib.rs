@@ -18,6 +18,7 @@ pub mod rollouts;
 pub mod routing;
 pub mod hello;
 pub mod introduction;
+pub mod observation;
 pub mod enrol;
 pub mod regions;
 pub mod members;

@@ -2,6 +2,9 @@
 
 pub(crate) mod foundation;
 pub(crate) mod seeds;
+pub(crate) mod own_address;
+pub(crate) mod clock;
+pub(crate) mod observations;
 pub(crate) mod join;
 pub(crate) mod belonging;
 pub(crate) mod ways;

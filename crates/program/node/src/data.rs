@@ -2,6 +2,7 @@
 
 pub mod directory;
 pub mod member_file;
+pub(crate) mod address_file;
 pub mod shelf;
 mod floor;
 pub mod migration;

@@ -9,6 +9,7 @@ pub(crate) mod connectors;
 pub(crate) mod directory;
 pub(crate) mod exchange;
 pub(crate) mod gossip;
+pub(crate) mod observation;
 pub(crate) mod raft;
 pub(crate) mod nodes;
 pub(crate) mod relay;

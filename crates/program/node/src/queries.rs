@@ -29,6 +29,7 @@ use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
 use wire::traffic::GetKeyErrors;
 
+use crate::cluster::clock::Skew;
 use crate::data::access_keys::AccessKeys;
 use crate::data::incidents_file::IncidentsFile;
 use crate::mesh::relay::Relay;
@@ -44,6 +45,7 @@ use crate::serving::journal::Journal;
 pub(crate) struct Sources {
     pub(crate) member: adapters::Node,
     pub(crate) voter_secrets: [Arc<dyn VoterSecret>; 2],
+    pub(crate) clock_skew: Arc<std::sync::Mutex<Option<Skew>>>,
     pub(crate) world: Arc<World>,
     pub(crate) edge: Arc<Edge>,
     pub(crate) follow: Arc<Follow>,

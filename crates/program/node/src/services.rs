@@ -26,6 +26,7 @@ use telemetry::{Streams, Traces};
 use tokio::sync::watch;
 use wire::gossip::Delivery;
 
+use crate::cluster::clock::Skew;
 use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
 use crate::config::{CacheSettings, Config, OriginSettings};
@@ -80,6 +81,8 @@ pub(crate) struct Services {
     pub(crate) follow: Arc<Follow>,
     /// The nodes that it knows to retire.
     retirements: Arc<adapters::Retirements>,
+    /// How far its clock is from those of the other nodes.
+    pub(crate) clock_skew: Arc<Mutex<Option<Skew>>>,
     /// The cache and its tiers.
     pub(crate) world: Arc<World>,
     /// The state for the steps of a request.
@@ -208,6 +211,7 @@ impl Services {
         let services = Services {
             access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
             manager: Arc::default(),
+            clock_skew: Arc::default(),
             retirements: Arc::default(),
             history: HistoryService::new(
                 journal.history.clone(),
@@ -248,6 +252,7 @@ impl Services {
         let origins = self.outbound.clone();
         let sources = Sources {
             member: self.node(),
+            clock_skew: self.clock_skew.clone(),
             voter_secrets: self.voter_secrets(),
             edge: self.edge.clone(),
             world: self.world.clone(),
@@ -335,7 +340,7 @@ fn routing(
     atlas: Arc<Atlas>,
 ) -> Routing {
     let (me, settings) = (foundation.me.clone(), config.routing.clone());
-    let measurements = Arc::new(Measurements::of(config, &me));
+    let measurements = Arc::new(Measurements::of(config, &foundation.me_for_viewers()));
     let learned = Learned::nothing(&me, &settings);
     let guide = Guide {
         me,
@@ -458,6 +463,7 @@ fn certifier(
     Ok(Certifier {
         mesh: foundation.mesh.clone(),
         me: foundation.me.clone(),
+        private_address: foundation.private_address,
         keyring: Keyring::open(&config.data_dir)?,
         nodes: nodes(foundation, neighbours),
         trusted: config.tls_dir.join("ca.pem"),

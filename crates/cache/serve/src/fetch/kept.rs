@@ -144,7 +144,7 @@ impl Fetch<'_> {
         let keep = Duration::from_secs(seconds.unwrap_or(KEEP_SECONDS).into());
         caching::kept::renewal(
             &entry.copy()?.object.head.headers.unpack(),
-            self.world.host.wall(),
+            self.world.host.corrected_wall(),
             keep,
         )
     }

@@ -65,7 +65,7 @@ impl<'a> Changes<'a> {
         caching::strip_hop_by_hop(headers);
         policy::withhold_cookies(behavior, headers);
         if self.is_read && !self.is_websocket {
-            caching::ensure_date(headers, world.host.wall());
+            caching::ensure_date(headers, world.host.corrected_wall());
         }
     }
 }

@@ -114,7 +114,7 @@ impl<'a> Evaluated<'a> {
         if let Some(seconds) = seconds.filter(|_| self.representation.is_shared()) {
             caching::set_browser_ttl(&mut self.headers, seconds);
         } else if self.is_public_file {
-            caching::kept::ensure_browser_ttl(&mut self.headers, self.world.host.wall());
+            caching::kept::ensure_browser_ttl(&mut self.headers, self.world.host.corrected_wall());
         }
     }
 

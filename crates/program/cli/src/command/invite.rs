@@ -126,12 +126,27 @@ fn advice(addresses: &[SocketAddr]) -> String {
         );
     }
     let all: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+    let port = first.port();
+    let other_address = match addresses.iter().any(|address| flow::is_public(address.ip())) {
+        true => format!(
+            "If other machines know this one by another address, start the node again with \
+             --advertise ADDRESS:{port}"
+        ),
+        false => private_advice(*first),
+    };
     format!(
-        "It must reach UDP {}. If a firewall is in the way: ufw allow {}/udp\nIf other machines \
-         know this one by another address, start the node again with --advertise ADDRESS:{}",
-        all.join(" or "),
-        first.port(),
-        first.port()
+        "It must reach UDP {}. If a firewall is in the way: ufw allow {port}/udp\n{other_address}",
+        all.join(" or ")
+    )
+}
+
+/// What to do about a node that knows only its private `address`.
+pub(super) fn private_advice(address: SocketAddr) -> String {
+    format!(
+        "This node knows only its private address, {}. For nodes in other networks,\nstart it again \
+         with --advertise PUBLIC_ADDRESS:{}",
+        address.ip(),
+        address.port()
     )
 }
 

@@ -75,6 +75,9 @@ pub(crate) struct Arguments {
     /// Address or DNS name under which other nodes reach this one [default: detected].
     #[arg(long, value_name = "HOST:PORT")]
     advertise: Option<Advertise>,
+    /// Present address of another member, if all that this node knows have changed; may be repeated.
+    #[arg(long = "seed", value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "join")]
+    seeds: Vec<String>,
     /// Address for commands such as `shoal purge` [default: 127.0.0.1:7480].
     #[arg(long, value_name = "ADDR")]
     admin_listen: Option<SocketAddr>,
@@ -186,6 +189,7 @@ fn node_arguments(arguments: &Arguments, globals: &Globals) -> run_node::Argumen
         https: arguments.https.map(resolve),
         listen: arguments.listen.map(resolve),
         advertise: arguments.advertise.clone(),
+        seeds: arguments.seeds.clone(),
         admin_listen: arguments.admin_listen,
         admin_token_file: globals.admin.token_file().map(Path::to_owned),
         memory_mib: arguments.memory_mib,
@@ -204,6 +208,11 @@ async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<set
     if setup::known(data_dir)?.is_some() {
         return Ok(setup::Setup::Known);
     }
+    ensure!(
+        arguments.seeds.is_empty(),
+        "--seed is for a node that is in a mesh, and {} has none: join with --join TOKEN",
+        data_dir.display()
+    );
     if origin.is_none() {
         bail!(
             "nothing to serve yet: give the site with --origin localhost:3000 or a folder, or join \

@@ -1,7 +1,7 @@
 //! What a node starts first: its data directory, identity, connections to peers, and the log on its
 //! disk.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
@@ -14,6 +14,7 @@ use model::{Instance, LogPosition, Member};
 use transport::{Credentials, Identity, Links, Local};
 use wire::hello::Mesh;
 
+use crate::cluster::observations;
 use crate::config::{Config, Distance};
 use crate::data::member_file::MemberFile;
 use crate::data::shelf::Shelf;
@@ -28,6 +29,8 @@ use crate::system::host::Machine;
 pub(crate) struct Foundation {
     /// The roster entry of this node.
     pub(crate) me: Member,
+    /// The address of its machine, if it advertises another one that a peer has seen.
+    pub(crate) private_address: Option<SocketAddr>,
     /// The mesh that the certificate names.
     pub(crate) mesh: Mesh,
     /// Connections to peers.
@@ -49,6 +52,12 @@ pub(crate) struct Foundation {
 }
 
 impl Foundation {
+    /// Its roster entry, with the address for viewers. That a peer reaches the mesh's port through a
+    /// NAT says nothing of other ports.
+    pub(crate) fn me_for_viewers(&self) -> Member {
+        Member { address: self.private_address.unwrap_or(self.me.address), ..self.me.clone() }
+    }
+
     /// Opens the disk and the connections, and applies the log that is on the disk.
     pub(crate) async fn lay(config: &Config) -> anyhow::Result<Foundation> {
         let credentials = Arc::new(load_credentials(config)?);
@@ -96,15 +105,16 @@ impl Foundation {
             directory.clone(),
             dispatcher.clone(),
         )?;
-        let address = advertised.unwrap_or_else(|| reachable(links.local_addr()));
-        directory.advertise(address);
         network.links.get_or_init(|| links.clone());
+        let own = observations::at_start(config, advertised, &links, &directory).await;
+        let address = own.advertised;
         let Identity { name, region, tiers, mesh } = identity;
         let capacity = config.capacity.unwrap_or(placement::CAPACITY_ORDINARY);
         let me = Member { name, instance, region, tiers, capacity, address };
         let (raft, shelf) = (Arc::new(RaftGroup::new(group)), Arc::new(shelf));
         Ok(Foundation {
             me,
+            private_address: own.private(),
             mesh,
             links,
             papers,
@@ -146,24 +156,6 @@ pub(crate) fn load_credentials(config: &Config) -> anyhow::Result<Credentials> {
         }
     }
     Ok(credentials)
-}
-
-/// The address under which peers reach a node that listens on `bound`. If it listens everywhere, it
-/// is the address with which this machine reaches others.
-fn reachable(bound: SocketAddr) -> SocketAddr {
-    if !bound.ip().is_unspecified() {
-        return bound;
-    }
-    // Connecting a UDP socket sends nothing. These addresses are reserved for documentation.
-    let towards = |from: IpAddr, to: &str| {
-        let socket = UdpSocket::bind((from, 0))?;
-        socket.connect((to, 9))?;
-        socket.local_addr().map(|address| address.ip())
-    };
-    let four = || towards(Ipv4Addr::UNSPECIFIED.into(), "192.0.2.1");
-    let six = || towards(Ipv6Addr::UNSPECIFIED.into(), "2001:db8::1");
-    let found = if bound.is_ipv6() { four().or_else(|_| six()) } else { four() };
-    SocketAddr::new(found.unwrap_or(Ipv4Addr::LOCALHOST.into()), bound.port())
 }
 
 /// Opens the log under the instance of the data directory, with `claim`, or under a new one.

@@ -26,6 +26,7 @@ use wire::gossip::Facts;
 use wire::regions::PeerRtt;
 
 use crate::cluster::foundation::Foundation;
+use crate::cluster::observations::Observer;
 use crate::cluster::{belonging, news, rtts, ways};
 use crate::config::{Config, Distance};
 use crate::pki::{orders, relocation, renewal, vault};
@@ -102,6 +103,7 @@ pub(crate) fn start(
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(replica.clone()).boxed());
     route_viewers(&mut endless, config, foundation, services, doors[0]);
+    tasks.spawn(Observer::new(config, foundation, services).run().boxed());
 }
 
 /// Measures how far viewers are if there are any, and whether they reach other edges.
@@ -124,7 +126,8 @@ fn route_viewers(
         };
         let journal = services.journal.clone();
         endless(measurements::keep(measurements.clone(), journal, Arc::new(bounds)).boxed());
-        endless(crate::routing::addresses::warn(config, me, foundation.replica.clone()).boxed());
+        let me = foundation.me_for_viewers();
+        endless(crate::routing::addresses::warn(config, &me, foundation.replica.clone()).boxed());
         endless(paths::keep(measurements.clone()).boxed());
     }
 }
@@ -147,7 +150,9 @@ fn counted(
     let (follow, vault) = (services.follow.clone(), services.vault.clone());
     let certificate_wait = services.certificate_wait.clone();
     let connectors = services.relay.connectors.clone();
+    let private_address = foundation.private_address;
     move |facts| {
+        facts.private = private_address;
         facts.slow_peers = world.outliers.ejected();
         facts.tunnels = connectors.marks();
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));

@@ -9,6 +9,7 @@ use follow::{Replica, format1};
 use membership::{Addresses, Neighbours};
 use model::NodeName;
 use model::limits::MEMBERS_MAX;
+use serve::lock;
 use tokio::sync::SetOnce;
 use transport::{PeerIdentity, Refused};
 use wire::introduction::{Introduction, LogSummary};
@@ -19,7 +20,10 @@ pub(crate) struct Directory {
     heard: Mutex<BTreeMap<NodeName, Heard>>,
     addresses: RwLock<Addresses>,
     neighbours: OnceLock<Arc<Neighbours>>,
-    own_address: OnceLock<SocketAddr>,
+    /// The address that it advertises, and its private one.
+    own_address: Mutex<Option<(SocketAddr, Option<SocketAddr>)>>,
+    /// The private addresses of peers behind a NAT.
+    private: Mutex<BTreeMap<NodeName, SocketAddr>>,
     /// A member of a mesh that connected while this node had no log.
     mesh_found: SetOnce<SocketAddr>,
     /// A member of a mesh that this node's empty one yields to.
@@ -43,15 +47,33 @@ impl Directory {
             heard: Mutex::default(),
             addresses: RwLock::default(),
             neighbours: OnceLock::new(),
-            own_address: OnceLock::new(),
+            own_address: Mutex::default(),
+            private: Mutex::default(),
             mesh_found: SetOnce::new(),
             better_mesh: SetOnce::new(),
         }
     }
 
-    /// From now on, peers are told that this node is reached at `address`.
-    pub(crate) fn advertise(&self, address: SocketAddr) {
-        self.own_address.get_or_init(|| address);
+    /// From now on, peers are told that this node is reached at `address`, and maybe at `private`.
+    pub(crate) fn advertise(&self, address: SocketAddr, private: Option<SocketAddr>) {
+        *lock(&self.own_address) = Some((address, private));
+    }
+
+    /// Records the private address of the node `name`, or that it has none.
+    pub(crate) fn note_private(&self, name: &NodeName, address: Option<SocketAddr>) {
+        let mut all = lock(&self.private);
+        all.remove(name);
+        if all.len() < MEMBERS_MAX {
+            all.extend(address.map(|address| (name.clone(), address)));
+        }
+    }
+
+    /// The private addresses of the members.
+    pub(crate) fn private_addresses(&self) -> BTreeMap<NodeName, SocketAddr> {
+        let state = self.replica.state();
+        let mut all = lock(&self.private).clone();
+        all.retain(|name, _| state.member(name).is_some());
+        all
     }
 
     /// Waits until a member of a mesh connects while this node has no log; returns its address.
@@ -92,7 +114,7 @@ impl Directory {
                 peer.name
             )));
         }
-        let Some(Introduction { address, log: Some(theirs) }) = peer.introduction else {
+        let Some(Introduction { address, log: Some(theirs), .. }) = peer.introduction else {
             return Ok(());
         };
         let Some(ours) = self.log() else {
@@ -136,7 +158,13 @@ impl transport::Directory for Directory {
     }
 
     fn introduction(&self) -> Option<Introduction> {
-        Some(Introduction { address: *self.own_address.get()?, log: self.log() })
+        let (address, private) = (*lock(&self.own_address))?;
+        Some(Introduction { address, log: self.log(), private })
+    }
+
+    fn private_address(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr)> {
+        let all = lock(&self.private).clone();
+        all.into_iter().find(|(name, _)| self.address_of(name) == Some(address))
     }
 
     fn welcomes(&self, peer: &PeerIdentity) -> Result<(), Refused> {
@@ -159,6 +187,7 @@ impl transport::Directory for Directory {
         }
         drop(heard);
         self.learn(peer);
+        self.note_private(&peer.name, peer.introduction.and_then(|it| it.private));
         if let Some(neighbours) = self.neighbours.get() {
             neighbours.trust(&peer.name, peer.instance);
         }

@@ -27,7 +27,7 @@ use wire::regions::{Locate, Location, RegionsDigest};
 
 use crate::mesh::directory::Directory;
 use crate::mesh::relay::Relay;
-use crate::mesh::{commands, exchange};
+use crate::mesh::{commands, exchange, observation};
 use crate::pki::certify::{Certifier, enrolment};
 
 /// What peers may talk to.
@@ -107,7 +107,7 @@ impl Service for Dispatcher {
             | Kind::Query => is_listed(&self.replica, from),
             // A node outside the roster must be able to follow the log and to submit its command to
             // join. Its other commands are refused once they are decoded.
-            Kind::Gossip | Kind::Follow | Kind::Submit => Ok(()),
+            Kind::Gossip | Kind::Follow | Kind::Submit | Kind::Observe => Ok(()),
             Kind::Tickets if !from.tiers.contains(Tier::Edge) => {
                 Err(Refused("only edges may know the keys of session tickets".into()))
             }
@@ -135,6 +135,10 @@ impl Service for Dispatcher {
                 offload::run(accept.boxed()).boxed()
             }
             Kind::Ask => async move { commands::answer(&parts?.follow, request).await }.boxed(),
+            Kind::Observe => {
+                async move { observation::answer(&parts?.relay.links, &from, &request).await }
+                    .boxed()
+            }
             Kind::Certify => async move { parts?.certifier.answer(from, request).await }.boxed(),
             Kind::Tickets => match self.session_keys.get() {
                 Some(keys) => ready(Ok(wire::tickets::encode(&keys.known()))).boxed(),

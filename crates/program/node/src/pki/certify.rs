@@ -36,6 +36,8 @@ pub(crate) struct Certifier {
     pub(crate) mesh: Mesh,
     /// The roster entry of this node.
     pub(crate) me: Member,
+    /// Its address behind a NAT.
+    pub(crate) private_address: Option<SocketAddr>,
     /// The authority's key, if it is here.
     pub(crate) keyring: Keyring,
     /// The authorities that this node trusts.
@@ -252,8 +254,8 @@ impl Certifier {
         let peers = self.neighbours.peers();
         let is_alive = |name: &NodeName| peers.iter().any(|peer| peer.name == *name && peer.alive);
         let others = state.roster().filter(|one| one.name != self.me.name && is_alive(&one.name));
-        let addresses = std::iter::once(&self.me).chain(others).map(|member| member.address);
-        addresses.take(TOKEN_ADDRESSES_MAX).collect()
+        let own = [self.me.address].into_iter().chain(self.private_address);
+        own.chain(others.map(|member| member.address)).take(TOKEN_ADDRESSES_MAX).collect()
     }
 }
 

@@ -47,5 +47,7 @@ fn report(node: &Sources) -> NodeReport {
             format!("the traffic history of {name} is incomplete: {cause}"),
         );
     }
+    let skew = *serve::lock(&node.clock_skew);
+    report.problems.extend(skew.map(|it| (format!("clock/{name}"), it.describe(name))));
     NodeReport { expiries: node.certificate_files.expiries(), ..report }
 }

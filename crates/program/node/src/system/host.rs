@@ -62,6 +62,10 @@ impl ports::Host for Machine {
         Machine::wall(*self)
     }
 
+    fn corrected_wall(&self) -> SystemTime {
+        http_core::clock::now()
+    }
+
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         // Nobody waits for a fetch: it ends with its body, its timeouts, or the process.
         transport::spawn(precedence::give_way(|| Machine.now()).then(|()| task));

@@ -108,6 +108,11 @@ fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key, Value)>
         ("--https", Key::In("https", "listen"), text(given.https)),
         ("--listen", Key::In("mesh", "listen"), text(given.listen)),
         ("--advertise", Key::In("mesh", "advertise"), text(given.advertise.as_ref())),
+        (
+            "--seed",
+            Key::Top("seeds"),
+            (!given.seeds.is_empty()).then(|| Value::from_iter(&given.seeds)),
+        ),
         ("--admin-listen", Key::In("admin", "listen"), text(given.admin_listen)),
         (
             "--admin-token-file",

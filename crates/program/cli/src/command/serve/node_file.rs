@@ -51,6 +51,8 @@ pub(super) fn create(data_dir: &Path, name: &NodeName, entrance: &str) -> anyhow
 /// A setting that a flag stands for.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Key {
+    /// A key before all tables.
+    Top(&'static str),
     /// A key in a table.
     In(&'static str, &'static str),
     /// The size of the disk without a path, which is in the data directory.
@@ -60,6 +62,7 @@ pub(super) enum Key {
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Key::Top(key) => f.write_str(key),
             Key::In(table, key) => write!(f, "{table}.{key}"),
             Key::DiskSize => f.write_str("cache.disk.size_gib"),
         }
@@ -69,6 +72,7 @@ impl fmt::Display for Key {
 /// The value of `key`, if the file has one.
 pub(super) fn get(document: &DocumentMut, key: Key) -> Option<&Value> {
     match key {
+        Key::Top(key) => document.get(key)?.as_value(),
         Key::In(table, key) => document.get(table)?.get(key)?.as_value(),
         Key::DiskSize => {
             let disks = document.get("cache")?.get("disk")?;
@@ -83,6 +87,7 @@ pub(super) fn set(document: &mut DocumentMut, key: Key, mut value: Value) -> any
         *value.decor_mut() = old.decor().clone();
     }
     let place = match key {
+        Key::Top(key) => Some(&mut document[key]),
         Key::In(name, key) => {
             table(document, name).map(|table| entry(table, key, toml_edit::value(0)))
         }

@@ -69,6 +69,8 @@ pub(super) struct Guide {
     local: Option<String>,
     authority: DefaultAuthority,
     first_site: FirstSite,
+    /// The address of a first node that knows only a private one.
+    private_address: Option<SocketAddr>,
 }
 
 impl Guide {
@@ -87,7 +89,9 @@ impl Guide {
         let local = config.local_origins.get(NAME).map(ToString::to_string);
         let first_site = config.first_site.clone();
         first_site.set_pending(Record::read(&data_dir).is_ok_and(|it| it.is_origin_pending));
+        let private_address = config.private_address().filter(|_| matches!(setup, Setup::Formed));
         Guide {
+            private_address,
             first_site,
             http: config.http,
             local,
@@ -256,6 +260,9 @@ impl Guide {
         {
             let at = reached_at(https.listen);
             output::line(format!("\nWith HTTPS: curl -I {trust} https://{at}/"));
+        }
+        if let Some(address) = self.private_address {
+            output::line(format!("\n{}", crate::command::invite::private_advice(address)));
         }
         output::line("\nCtrl-C stops the node; the same command starts it again.");
     }

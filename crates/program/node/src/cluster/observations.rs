@@ -1,0 +1,231 @@
+//! Asks peers how they see this node, and corrects its address and its dates by that.
+//!
+//! Many parts know the advertised address from their start, so a new one restarts the process.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use follow::{Replica, join_all};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use membership::Gossip;
+use model::{Moment, sort};
+use offload::spawn_blocking;
+use serve::lock;
+use tokio::time::{sleep, timeout};
+use transport::{Links, PeerIdentity, Target};
+use wire::observation::OBSERVE_PROTOCOL;
+
+use crate::cluster::clock::{Reading, Skew};
+use crate::cluster::foundation::Foundation;
+use crate::cluster::own_address::{self, OwnAddress};
+use crate::cluster::seeds;
+use crate::config::Config;
+use crate::data::address_file::AddressFile;
+use crate::data::member_file::MemberFile;
+use crate::mesh::directory::Directory;
+use crate::mesh::observation;
+use crate::services::Services;
+use crate::system::exit::Restart;
+use crate::system::host::Machine;
+
+/// How long a new node waits for a seed to tell its address.
+const START_TIMEOUT: Duration = Duration::from_secs(4);
+/// The pause between two rounds, and that in the first seconds of a process.
+const INTERVAL: Duration = Duration::from_secs(5);
+const FIRST_INTERVAL: Duration = Duration::from_secs(1);
+/// The peers that a round asks, and those that call back before the address changes.
+const ASKED_MAX: usize = 4;
+const CALLERS_MAX: usize = 16;
+/// The pause before peers call back again that see the same addresses as before.
+const CALL_BACK_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Chooses the address of a process that starts, and tells `directory`. One that is `given` wins.
+pub(crate) async fn at_start(
+    config: &Config,
+    given: Option<SocketAddr>,
+    links: &Links,
+    directory: &Directory,
+) -> OwnAddress {
+    let mut file = AddressFile::read(&config.data_dir);
+    file.private.iter().for_each(|(name, address)| directory.note_private(name, Some(*address)));
+    let local = own_address::local(links.local_addr());
+    let known = file.own.filter(|it| it.local == local).unwrap_or(OwnAddress::plain(local));
+    let own = given.map_or(known, OwnAddress::plain);
+    directory.advertise(own.advertised, own.private());
+    let is_new = matches!(MemberFile::read(&config.data_dir), Ok(None));
+    if !is_new || !finds_address(config) {
+        return own;
+    }
+    let asked = timeout(START_TIMEOUT, ask_seeds(config, links, own)).await;
+    let Ok(Some(better)) = asked else { return own };
+    file.own = Some(better);
+    store(file, config.data_dir.clone()).await;
+    directory.advertise(better.advertised, better.private());
+    links.reconnect();
+    better
+}
+
+fn finds_address(config: &Config) -> bool {
+    config.advertise.is_none() && !config.listen.ip().is_loopback()
+}
+
+/// A better address, by the first seed that answers.
+async fn ask_seeds(config: &Config, links: &Links, own: OwnAddress) -> Option<OwnAddress> {
+    let ask = |seed| async move {
+        let peer = links.identify(&Target::Seed(seed)).await.ok()?;
+        let plain = observation::ask(links, &peer, None).await?;
+        match plain.sender == own.advertised.ip() {
+            true => Some(plain),
+            false => observation::ask(links, &peer, Some(own.call_back())).await,
+        }
+    };
+    let responses =
+        FuturesUnordered::from_iter(seeds::resolve(&config.seeds).await.into_iter().map(ask));
+    let first = responses.filter_map(std::future::ready).next().await?;
+    own.better(own.local, &[first])
+}
+
+/// Returns whether `file` is on the disk.
+async fn store(file: AddressFile, data_dir: PathBuf) -> bool {
+    let written = spawn_blocking(move || file.write(&data_dir)).await;
+    if let Ok(Err(error)) = &written {
+        tracing::warn!("cannot store the addresses that this node has learned: {error:#}");
+    }
+    matches!(written, Ok(Ok(())))
+}
+
+/// The task that asks peers while the node runs.
+pub(crate) struct Observer {
+    links: Links,
+    directory: Arc<Directory>,
+    gossip: Arc<Gossip>,
+    replica: Arc<Replica>,
+    skew: Arc<Mutex<Option<Skew>>>,
+    data_dir: PathBuf,
+    file: AddressFile,
+    /// None if the address is given.
+    own: Option<OwnAddress>,
+    /// When peers have last called back, and the other addresses that they had seen.
+    called_back: Option<(Moment, BTreeSet<IpAddr>)>,
+    has_warned: bool,
+}
+
+impl Observer {
+    pub(crate) fn new(config: &Config, foundation: &Foundation, services: &Services) -> Observer {
+        let advertised = foundation.me.address;
+        let local = foundation.private_address.unwrap_or(advertised);
+        Observer {
+            links: foundation.links.clone(),
+            directory: foundation.directory.clone(),
+            gossip: services.gossip.clone(),
+            replica: foundation.replica.clone(),
+            skew: services.clock_skew.clone(),
+            data_dir: config.data_dir.clone(),
+            file: AddressFile::read(&config.data_dir),
+            own: finds_address(config).then_some(OwnAddress { local, advertised }),
+            called_back: None,
+            has_warned: false,
+        }
+    }
+
+    /// Asks for a restart once the node has a better address.
+    pub(crate) async fn run(mut self) -> anyhow::Result<()> {
+        loop {
+            let is_young = self.gossip.now().since_start() < INTERVAL;
+            sleep(if is_young { FIRST_INTERVAL } else { INTERVAL }).await;
+            self.note_private_addresses().await;
+            let mut peers = self.links.connected();
+            peers.retain(|peer| peer.protocol >= OBSERVE_PROTOCOL);
+            // Edges may run on untrusted sites, so they come last.
+            sort::by_cached_key(&mut peers, |peer| (!peer.tiers.may_vote(), rand::random::<u32>()));
+            let mut seen = BTreeSet::new();
+            peers.retain(|peer| seen.len() < CALLERS_MAX && seen.insert(peer.name.clone()));
+            let asked = peers.iter().take(ASKED_MAX).map(|peer| read(&self.links, peer));
+            let (senders, readings): (_, Vec<_>) =
+                join_all(asked).await.into_iter().flatten().unzip();
+            self.correct_dates(&readings);
+            if let Some(better) = self.better_address(senders, &peers).await {
+                let file = AddressFile { own: Some(better), ..self.file.clone() };
+                if store(file, self.data_dir.clone()).await {
+                    tracing::warn!(
+                        "other nodes reach this one at {}: restarting to advertise that address",
+                        better.advertised
+                    );
+                    return Err(Restart.into());
+                }
+            }
+        }
+    }
+
+    async fn note_private_addresses(&mut self) {
+        let heard = self.gossip.heard();
+        // A process that has just started has published nothing yet.
+        for (name, it) in heard.iter().filter(|(_, it)| it.sign.live && it.facts.protocol.is_some())
+        {
+            self.directory.note_private(name, it.facts.private);
+        }
+        let private = self.directory.private_addresses();
+        if private != self.file.private {
+            self.file.private = private;
+            store(self.file.clone(), self.data_dir.clone()).await;
+        }
+    }
+
+    fn correct_dates(&self, readings: &[Reading]) {
+        let is_pair = self.replica.state().roster().count() <= 2;
+        if readings.len() < 2 && !is_pair {
+            return;
+        }
+        let skew = Skew::of(readings);
+        *lock(&self.skew) = skew;
+        let correction = skew.filter(|it| it.is_outvoted).map(|it| it.offset_ms);
+        http_core::clock::correct(correction);
+    }
+
+    /// Has `peers` call back if one of them has seen other `senders` than the advertised address.
+    async fn better_address(
+        &mut self,
+        mut senders: BTreeSet<IpAddr>,
+        peers: &[PeerIdentity],
+    ) -> Option<OwnAddress> {
+        let own = self.own?;
+        let now = Machine.now();
+        senders.retain(|it| *it != own.advertised.ip() && *it != own.local.ip());
+        let is_tried = |(at, tried): &(Moment, BTreeSet<IpAddr>)| {
+            now.since(*at) < CALL_BACK_INTERVAL && senders.is_subset(tried)
+        };
+        if senders.is_empty() || self.called_back.as_ref().is_some_and(is_tried) {
+            return None;
+        }
+        let calls = peers.iter().map(|it| observation::ask(&self.links, it, Some(own.call_back())));
+        let observed = Vec::from_iter(join_all(calls).await.into_iter().flatten());
+        let is_isolated = !observed.is_empty() && observed.iter().all(|it| it.reached.is_empty());
+        if is_isolated && !std::mem::replace(&mut self.has_warned, true) {
+            tracing::warn!(
+                "other nodes cannot connect to this one, so it shares no cache with them: open UDP \
+                 port {} at {}, or give its address with --advertise",
+                own.local.port(),
+                observed[0].sender
+            );
+        }
+        self.called_back = Some((now, senders));
+        let local = own_address::local(self.links.local_addr());
+        // An older node may reach only the present address, and knows no private ones.
+        let is_older = |protocol: Option<u16>| protocol.is_some_and(|it| it < OBSERVE_PROTOCOL);
+        let is_mixed = self.gossip.heard().values().any(|it| is_older(it.facts.protocol));
+        let has_to_stay = is_mixed && own == OwnAddress::plain(local);
+        own.better(local, &observed).filter(|_| !has_to_stay)
+    }
+}
+
+/// The address from which `peer` sees this node send, and its clock.
+async fn read(links: &Links, peer: &PeerIdentity) -> Option<(IpAddr, Reading)> {
+    let began = Machine.now();
+    let sent = Machine.since_1970();
+    let observed = observation::ask(links, peer, None).await?;
+    Some((observed.sender, Reading::of(sent, Machine.now().since(began), observed.wall_unix_ms)))
+}
