@@ -47,6 +47,11 @@ impl<K: Ord + Clone> Quota<K> {
         self.lock().total
     }
 
+    /// The sites that hold any of it.
+    pub fn holders(&self) -> Vec<K> {
+        self.lock().by_site.keys().cloned().collect()
+    }
+
     fn lock(&self) -> MutexGuard<'_, Usage<K>> {
         self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -121,6 +121,11 @@ impl Outbound {
         self.pool.retire_connections(domain_name);
     }
 
+    /// Closes those of them that are idle by now.
+    pub fn close_retired(&self, domain_name: &str) {
+        self.pool.close_retired(domain_name);
+    }
+
     /// Does what needs no waiting, and returns the rest.
     fn begin(
         &self,

@@ -106,6 +106,12 @@ impl Pool {
         lanes.get(domain_name).into_iter().flatten().for_each(|it| it.name.retire_connections());
     }
 
+    pub(crate) fn close_retired(&self, domain_name: &str) {
+        for lane in lock(&self.lanes).get(domain_name).into_iter().flatten() {
+            lane.close_idle(Instant::now());
+        }
+    }
+
     pub(crate) fn fallbacks(&self) -> Vec<Fallback> {
         let of = |lane: &Arc<Lane>| {
             let through = lane.history.known().fallback()?.clone();
@@ -178,14 +184,21 @@ impl Lane {
     }
 
     fn is_needed_at(self: &Arc<Self>, now: Instant) -> bool {
+        // First, since a request returns its connection before it drops the lane.
+        let is_in_use = Arc::strong_count(self) > 1;
         self.slots.sweep();
         self.streams.sweep();
+        let has_connections = self.close_idle(now);
+        let has_history = self.history.known().is_needed(self.history.now());
+        // This cannot race: lanes are only handed out under the lock that the caller holds.
+        is_in_use || has_connections || has_history
+    }
+
+    /// Closes the idle connections that get no more requests, and returns whether there are others.
+    fn close_idle(&self, now: Instant) -> bool {
         let mut idle = lock(&self.idle);
         idle.retain(|kept| kept.is_usable_at(self, now));
-        let has_history = self.history.known().is_needed(self.history.now());
-        let has_shared = self.shared.close_idle(self, now);
-        // This cannot race: lanes are only handed out under the lock that the caller holds.
-        Arc::strong_count(self) > 1 || !idle.is_empty() || has_shared || has_history
+        self.shared.close_idle(self, now) || !idle.is_empty()
     }
 
     /// Waits for the right to hold a connection.

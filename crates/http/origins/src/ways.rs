@@ -26,6 +26,12 @@ pub trait Relay: std::fmt::Debug + Send + Sync {
         via: &'a [NodeName],
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>>;
 
+    /// Waits while all nodes of `via` that could connect are restarting. That has a limit of its own.
+    fn wait_for_restart<'a>(&'a self, via: &'a [NodeName]) -> BoxFuture<'a, ()> {
+        let _ = via;
+        Box::pin(async {})
+    }
+
     /// Another node that may connect to this origin, and has just done so.
     fn find_fallback(&self, to: Endpoint) -> BoxFuture<'_, Option<NodeName>>;
 

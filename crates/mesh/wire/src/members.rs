@@ -50,6 +50,25 @@ impl Pending {
     }
 }
 
+/// How long a node waits for its connections to end after a [`PauseRelay`].
+pub const PAUSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Tells a node that another one is about to stop: it is to end its connections to origins through
+/// that one after their requests, and to open none. It responds whether all have ended.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct PauseRelay {
+    /// The node that stops.
+    pub node: NodeName,
+    /// Whether another process follows at once.
+    pub will_return: bool,
+}
+query!("members.pause_relay", PauseRelay => bool, LIMITS.with_timeout(Duration::from_secs(6)));
+
+/// Whether a [`PauseRelay`] for the responding node holds.
+#[derive(Serialize, Deserialize)]
+pub struct IsRelayPaused;
+query!("members.is_relay_paused", IsRelayPaused => bool, LIMITS.with_timeout(Duration::from_secs(2)));
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -32,6 +32,7 @@ use wire::traffic::GetKeyErrors;
 use crate::cluster::clock::Skew;
 use crate::data::access_keys::AccessKeys;
 use crate::data::incidents_file::IncidentsFile;
+use crate::lifecycle::peer_drain::PeerDrain;
 use crate::mesh::relay::Relay;
 use crate::pki::certify::Certifier;
 use crate::pki::expiring_files::ExpiringFiles;
@@ -46,6 +47,7 @@ pub(crate) struct Sources {
     pub(crate) member: adapters::Node,
     pub(crate) voter_secrets: [Arc<dyn VoterSecret>; 2],
     pub(crate) clock_skew: Arc<std::sync::Mutex<Option<Skew>>>,
+    pub(crate) peer_drain: Arc<PeerDrain>,
     pub(crate) world: Arc<World>,
     pub(crate) edge: Arc<Edge>,
     pub(crate) follow: Arc<Follow>,

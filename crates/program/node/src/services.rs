@@ -32,6 +32,7 @@ use crate::cluster::seeds;
 use crate::config::{CacheSettings, Config, OriginSettings};
 use crate::data::access_keys::{AccessKeys, SharedKeys};
 use crate::data::incidents_file::IncidentsFile;
+use crate::lifecycle::peer_drain::PeerDrain;
 use crate::mesh::commands::Commands;
 use crate::mesh::connectors::Connectors;
 use crate::mesh::dispatcher::Parts;
@@ -91,6 +92,8 @@ pub(crate) struct Services {
     pub(crate) outbound: Outbound,
     /// Reaches origins through connectors and other nodes.
     pub(crate) relay: Arc<Relay>,
+    /// What it does for other nodes.
+    pub(crate) peer_drain: Arc<PeerDrain>,
     /// The cached objects.
     pub(crate) store: Arc<Store>,
     /// Counters.
@@ -211,6 +214,7 @@ impl Services {
         let services = Services {
             access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
             manager: Arc::default(),
+            peer_drain: Arc::default(),
             clock_skew: Arc::default(),
             retirements: Arc::default(),
             history: HistoryService::new(
@@ -252,6 +256,7 @@ impl Services {
         let origins = self.outbound.clone();
         let sources = Sources {
             member: self.node(),
+            peer_drain: self.peer_drain.clone(),
             clock_skew: self.clock_skew.clone(),
             voter_secrets: self.voter_secrets(),
             edge: self.edge.clone(),
@@ -281,6 +286,7 @@ impl Services {
             certifier: self.certifier.clone(),
             relay: self.relay.clone(),
             origins,
+            peer_drain: self.peer_drain.clone(),
             handlers: queries::handlers(sources),
         }
     }
@@ -305,6 +311,7 @@ fn relay(
         local_origins: config.local_origins.clone(),
         avoided: Arc::default(),
         open: Mutex::default(),
+        pauses: Default::default(),
     }
 }
 

@@ -57,6 +57,9 @@ pub(crate) async fn open(
     host: &Host,
     patience: Duration,
 ) -> Result<(Stream, Validity), OriginError> {
+    if let Some(relay) = lane.ways.relay.as_ref().filter(|_| !lane.to.via.is_empty()) {
+        relay.wait_for_restart(&lane.to.via).await;
+    }
     let due = Instant::now() + patience;
     let until = Some(Instant::now() + RELAYED_AGE_MAX);
     let generation = lane.name.generation();

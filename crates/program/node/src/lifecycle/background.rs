@@ -100,6 +100,7 @@ pub(crate) fn start(
     endless(offload::run(serve::upkeep(world.clone())).boxed());
     endless(news::log_outliers(world.outliers.clone()).boxed());
     endless(crate::serving::shields::keep(follow.clone(), services.relay.clone()).boxed());
+    endless(services.relay.clone().end_pauses().boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(replica.clone()).boxed());
     route_viewers(&mut endless, config, foundation, services, doors[0]);

@@ -1,5 +1,5 @@
-//! Stops the parts of a running node in order: viewers and operators, its place in the mesh, and
-//! then its disks.
+//! Stops the parts of a running node in order: viewers, operators and peers, its place in the mesh,
+//! and then its disks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use gateway::Shutdown;
 use offload::spawn_blocking;
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::foundation::Foundation;
@@ -30,6 +30,13 @@ const SECOND_COPIES: Duration = Duration::from_secs(3);
 const LAST_WRITES: Duration = Duration::from_secs(5);
 /// How long admin requests may delay a handover, while viewers wait in the backlog.
 const ADMIN_HANDOVER: Duration = Duration::from_millis(500);
+
+/// How long peers hold their requests while a restart waits for this node's own viewers.
+const VIEWERS_PAUSE: Duration = Duration::from_secs(2);
+/// What viewers get of the drain timeout, however long peers have taken.
+const VIEWERS_DRAIN_MIN: Duration = Duration::from_secs(5);
+/// How long the last responses to peers may take, once the next owners get their requests.
+const LAST_RESPONSES: Duration = Duration::from_secs(1);
 
 /// A node that has started.
 pub(crate) struct Running {
@@ -73,7 +80,7 @@ impl Running {
             }
         };
         drop(timeout(SECOND_COPIES, serve::prepare_stop(&services.world)).await);
-        servers.stop(stop, &control).await;
+        servers.stop(stop, &control, &services).await;
         services.edge.tag_purges.flush(&services.edge.world);
         // Once this is in the log, purges no longer wait for this process (R25).
         if !follow::leave(&services.follow, GOODBYE).await {
@@ -81,6 +88,7 @@ impl Running {
                 "could not tell the leader that this node stops: purges will wait a little for it"
             );
         }
+        drop(timeout(LAST_RESPONSES, services.peer_drain.responses.present_ended()).await);
         tokio::time::sleep(FAREWELL).await;
         if stop == Stop::Close {
             adapters::hand_over(&services.node(), &services.voter_secrets()).await;
@@ -98,17 +106,30 @@ impl Running {
 
 impl Servers {
     /// Returns once the running responses have finished, or their time is over.
-    async fn stop(self, stop: Stop, control: &Control) {
+    async fn stop(mut self, stop: Stop, control: &Control, services: &Services) {
+        let Services { peer_drain, relay, viewer_settings, .. } = services;
+        let drain = viewer_settings.borrow().limits.drain;
+        let deadline = Instant::now() + drain;
+        let responses = timeout_at(deadline, peer_drain.responses.present_ended());
         if stop == Stop::Close {
             tracing::info!("stopping: finishing running responses");
             control.close_sockets();
             self.closing.cancel();
-            drop(self.viewers.await);
-            return drop(self.operators.await);
+            drop(tokio::join!(self.viewers, self.operators, responses));
+            return peer_drain.close_connections(relay, false, deadline).await;
         }
         tracing::info!("stopping for a restart: finishing running responses, the ports stay open");
+        // Peers come first, since new viewers wait in the backlog once the last has been served.
+        drop(responses.await);
+        peer_drain.close_connections(relay, true, deadline).await;
+        let left = deadline.duration_since(Instant::now()).max(VIEWERS_DRAIN_MIN).min(drain);
+        viewer_settings.send_modify(|settings| settings.limits.drain = left);
         self.connections.hand_over();
-        drop(self.viewers.await);
+        if timeout(VIEWERS_PAUSE, &mut self.viewers).await.is_err() {
+            peer_drain.resume();
+            drop(self.viewers.await);
+            peer_drain.pause(relay, true).await;
+        }
         drop(timeout(ADMIN_HANDOVER, self.operators).await);
     }
 }

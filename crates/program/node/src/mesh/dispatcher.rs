@@ -22,9 +22,11 @@ use wire::codec;
 use wire::enrol::{Enrolment, Issued, Short};
 use wire::hello::Kind;
 use wire::limits::LimitMessage;
+use wire::members::MEMBERS_PROTOCOL;
 use wire::query::{Query, Request};
 use wire::regions::{Locate, Location, RegionsDigest};
 
+use crate::lifecycle::peer_drain::PeerDrain;
 use crate::mesh::directory::Directory;
 use crate::mesh::relay::Relay;
 use crate::mesh::{commands, exchange, observation};
@@ -50,6 +52,7 @@ pub(crate) struct Parts {
     pub(crate) certifier: Arc<Certifier>,
     pub(crate) relay: Arc<Relay>,
     pub(crate) origins: Outbound,
+    pub(crate) peer_drain: Arc<PeerDrain>,
     pub(crate) handlers: Handlers,
 }
 
@@ -165,7 +168,9 @@ impl Service for Dispatcher {
         match self.parts.get() {
             Some(parts) if kind == Kind::Exchange => {
                 let uptime = parts.gossip.now().since_start();
-                exchange::answer(parts.world.clone(), from.name, channel, uptime).boxed()
+                let open = parts.peer_drain.responses.open();
+                let answer = exchange::answer(parts.world.clone(), from.name, channel, uptime);
+                answer.map(|()| drop(open)).boxed()
             }
             Some(parts) if kind == Kind::Transfer => {
                 exchange::answer_transfer(parts.world.clone(), from.name, channel).map(drop).boxed()
@@ -175,7 +180,11 @@ impl Service for Dispatcher {
             }
             Some(parts) if kind == Kind::Dial => {
                 let parts = parts.clone();
-                async move { parts.relay.answer(&parts.origins, &from.name, channel).await }.boxed()
+                let can_pause = from.protocol >= MEMBERS_PROTOCOL;
+                let open = can_pause.then(|| parts.peer_drain.connections.open());
+                let answer =
+                    async move { parts.relay.answer(&parts.origins, &from.name, channel).await };
+                answer.map(|()| drop(open)).boxed()
             }
             Some(_) | None => async {}.boxed(),
         }

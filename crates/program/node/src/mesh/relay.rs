@@ -2,6 +2,7 @@
 //! the origin's `via` names, or through a fallback. Only bytes are relayed. HTTP and TLS stay at the
 //! node that asks.
 
+mod pauses;
 mod probes;
 
 use std::collections::BTreeMap;
@@ -31,6 +32,8 @@ use wire::tunnel::{self, Dial};
 use crate::mesh::connectors::Connectors;
 use crate::system::host::Machine;
 
+pub(crate) use pauses::Pauses;
+
 /// How long other nodes are preferred to one through which a connection has failed: until gossip
 /// has told that it is dead, or has lost its connector.
 const AVOIDED: Duration = Duration::from_secs(3);
@@ -53,6 +56,7 @@ pub(crate) struct Relay {
     pub(crate) avoided: Arc<Avoided>,
     /// The connections through each node, by `domain_name`.
     pub(crate) open: Mutex<BTreeMap<NodeName, Arc<Quota<String>>>>,
+    pub(crate) pauses: Pauses,
 }
 
 impl fmt::Debug for Relay {
@@ -94,6 +98,10 @@ impl origins::Relay for Relay {
         open.map(|opened| Ok(opened?.map(|pipe| Box::new(pipe) as _))).boxed()
     }
 
+    fn wait_for_restart<'a>(&'a self, via: &'a [NodeName]) -> BoxFuture<'a, ()> {
+        self.hold(via).boxed()
+    }
+
     fn find_fallback(&self, to: Endpoint) -> BoxFuture<'_, Option<NodeName>> {
         Box::pin(async move {
             let node = self.find_connecting(&to).await?;
@@ -108,7 +116,8 @@ impl origins::Relay for Relay {
         to: Endpoint,
     ) -> BoxFuture<'_, Option<Box<dyn Relayed>>> {
         Box::pin(async move {
-            if !self.neighbours.mesh().lives(&node) || self.is_avoided(&node, &to.domain_name) {
+            let is_usable = self.neighbours.mesh().lives(&node) && !self.pauses.has(&node);
+            if !is_usable || self.is_avoided(&node, &to.domain_name) {
                 return None;
             }
             let dial = Dial { domain_name: to.domain_name, port: to.port };
@@ -200,6 +209,13 @@ impl Relay {
         self.replica.state().member(&self.me.name).unwrap_or(&self.me).clone()
     }
 
+    /// Whether an origin is reached via this node.
+    pub(crate) fn is_in_a_via(&self) -> bool {
+        let me = self.member();
+        let state = self.replica.state();
+        state.served_distributions().flat_map(|site| &site.origins).any(|it| me.is_among(&it.via))
+    }
+
     fn among(&self, via: &[NodeName]) -> Vec<Member> {
         self.replica.state().roster().filter(|member| member.is_among(via)).cloned().collect()
     }
@@ -212,6 +228,7 @@ impl Relay {
             let is_far = node.region != region;
             (
                 !mesh.lives(&node.name),
+                self.pauses.has(&node.name),
                 self.is_avoided(&node.name, domain_name),
                 is_far.then(|| self.rtt_to(&node.name).unwrap_or(Duration::MAX)),
                 rand::random::<u32>(),

@@ -1,0 +1,117 @@
+//! Lets what a node does for other nodes end before it stops: the responses that it sends them,
+//! and their connections to origins.
+//!
+//! They hold new requests for such origins meanwhile. One long download must not keep that up, so
+//! a pause is short. If connections are left then, it ends until these have, and begins again.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use serve::lock;
+use tokio::time::{Instant, sleep, timeout_at};
+use wire::members::PauseRelay;
+
+use crate::mesh::relay::Relay;
+
+const POLL: Duration = Duration::from_millis(20);
+
+/// What this node does for others.
+#[derive(Default)]
+pub(crate) struct PeerDrain {
+    /// Its responses from the cache.
+    pub(crate) responses: Arc<Streams>,
+    /// The connections to origins of those peers that can pause.
+    pub(crate) connections: Arc<Streams>,
+    is_paused: AtomicBool,
+}
+
+/// Open streams, numbered in the order of their beginning.
+#[derive(Default)]
+pub(crate) struct Streams(Mutex<(u64, BTreeSet<u64>)>);
+
+/// Counts as open until it is dropped.
+pub(crate) struct OpenStream(Arc<Streams>, u64);
+
+impl PeerDrain {
+    pub(crate) fn is_paused(&self) -> bool {
+        self.is_paused.load(Ordering::Acquire)
+    }
+
+    /// Returns once peers hold their requests and have no connections left, or after `deadline`.
+    pub(crate) async fn close_connections(
+        &self,
+        relay: &Relay,
+        will_return: bool,
+        deadline: Instant,
+    ) {
+        if !self.pause(relay, will_return).await && Instant::now() < deadline {
+            self.resume();
+            drop(timeout_at(deadline, self.connections.present_ended()).await);
+            self.pause(relay, will_return).await;
+        }
+    }
+
+    /// Has peers hold their requests. Returns whether their connections have ended in time.
+    pub(crate) async fn pause(&self, relay: &Relay, will_return: bool) -> bool {
+        if !self.connections.has_had_any() && !relay.is_in_a_via() {
+            return true;
+        }
+        self.is_paused.store(true, Ordering::Release);
+        let notice = PauseRelay { node: relay.me.name.clone(), will_return };
+        relay.nodes.ask_all(&notice).await.into_values().flatten().all(|has_ended| has_ended)
+    }
+
+    /// Lets peers send their requests again.
+    pub(crate) fn resume(&self) {
+        self.is_paused.store(false, Ordering::Release);
+    }
+}
+
+impl Streams {
+    pub(crate) fn open(self: &Arc<Self>) -> OpenStream {
+        let (last, open) = &mut *lock(&self.0);
+        *last += 1;
+        open.insert(*last);
+        OpenStream(self.clone(), *last)
+    }
+
+    /// Waits for the end of those that are open now.
+    pub(crate) async fn present_ended(&self) {
+        let last = lock(&self.0).0;
+        while lock(&self.0).1.first().is_some_and(|first| *first <= last) {
+            sleep(POLL).await;
+        }
+    }
+
+    fn has_had_any(&self) -> bool {
+        lock(&self.0).0 > 0
+    }
+}
+
+impl Drop for OpenStream {
+    fn drop(&mut self) {
+        lock(&self.0.0).1.remove(&self.1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn later_streams_do_not_prolong_the_wait() {
+        let streams = Arc::<Streams>::default();
+        let first = streams.open();
+        let mut ended = pin!(streams.present_ended());
+        assert!(timeout(POLL * 9, &mut ended).await.is_err());
+        let _second = streams.open();
+        drop(first);
+        assert!(timeout(POLL * 9, ended).await.is_ok());
+    }
+}
