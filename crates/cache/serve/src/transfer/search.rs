@@ -39,6 +39,8 @@ pub(crate) enum Fallback {
 /// The nodes to ask.
 pub(crate) struct Search {
     peers: Vec<NodeName>,
+    /// Those of them that are only asked because they may have been the origin's shields.
+    far_shields: Vec<NodeName>,
     origin: SearchKey,
     timeouts: Timeouts,
 }
@@ -67,22 +69,35 @@ impl Search {
         peers.sort();
         peers.dedup();
         peers.retain(|it| *it != world.name);
+        let mut far_shields = Vec::new();
         if searches.begin(&id, world.host.now()) {
             let mut keys = [keys, &[request.routing_key()]].concat();
             keys.dedup();
             keys.extend(request.slice.map(|number| placement::run_key(&request.key, number)));
             let pays = pays(world, &mesh, request, origin, fallback);
+            let asks_far = fallback == Fallback::Origin
+                && world.standings.has_joined
+                && searches.begin_far(&id, world.host.now());
+            let is_far_shield =
+                |peer: &Member| asks_far && peer.tiers.contains(Tier::Shield) && !pays(peer);
             add_candidates(
                 &mut peers,
                 world,
                 &mesh,
                 &keys,
                 PEERS_MAX << usize::from(is_lost),
-                &|peer| except != Some(&peer.name) && pays(peer),
+                &|peer| {
+                    except != Some(&peer.name)
+                        && (pays(peer) || is_far_shield(peer))
+                        && !world.outliers.is_ejected(&peer.name)
+                        && !searches.backs_off_from(&peer.name, world.host.now())
+                },
             );
+            let far = mesh.view.members().iter().filter(|it| asks_far && peers.contains(&it.name));
+            far_shields.extend(far.filter(|it| is_far_shield(it)).map(|it| it.name.clone()));
         }
         let timeouts = if is_lost { Timeouts::LONG } else { Timeouts::SHORT };
-        (!peers.is_empty()).then_some(Search { peers, origin: id, timeouts })
+        (!peers.is_empty()).then_some(Search { peers, far_shields, origin: id, timeouts })
     }
 
     /// The first entry under one of `keys` that passes `filter`. It is not stored yet.
@@ -102,12 +117,11 @@ impl Search {
             {
                 let now = world.host.now();
                 let age = entry.copy().map(|copy| copy.object.head.age_at(now));
-                world.fills.searches.note_hit(
-                    &self.origin,
-                    peer.clone(),
-                    age.unwrap_or_default(),
-                    now,
-                );
+                let age = age.unwrap_or_default();
+                world.fills.searches.note_hit(&self.origin, peer.clone(), age, now);
+                if self.far_shields.contains(peer) {
+                    world.fills.searches.note_far_hit(&self.origin, age, now);
+                }
                 return Some((key, entry));
             }
         }
@@ -153,10 +167,7 @@ fn pays<'a>(
         // A shield is asked next in any case, and streams its answer.
         let is_sibling = peer.tiers.contains(Tier::Regional)
             && mesh.view.region_of(&world.name) == Some(&peer.region);
-        (fallback != Fallback::Parent || is_sibling)
-            && (is_asked_anyway || is_near())
-            && !world.outliers.is_ejected(&peer.name)
-            && !world.fills.searches.backs_off_from(&peer.name, world.host.now())
+        (fallback != Fallback::Parent || is_sibling) && (is_asked_anyway || is_near())
     }
 }
 

@@ -18,6 +18,10 @@ const TIME_MAX: Duration = Duration::from_secs(10 * 60);
 const SAMPLING: u64 = 8;
 const SAMPLING_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
+/// A far shield delays each miss by a round trip, so it is given up after fewer of them. One in
+/// [`SAMPLING`] still asks it, until there was no hit for [`TIME_MAX`].
+const FAR_MISSES_MAX: u64 = 64;
+
 /// After so many timeouts in a row, a node is not asked for a while: every miss would wait for it.
 const TIMEOUTS_MAX: u32 = 3;
 const BACK_OFF: Duration = Duration::from_secs(30);
@@ -34,6 +38,8 @@ struct Yields {
     changed_at: Option<Moment>,
     mesh: Option<Arc<Mesh>>,
     by_origin: BTreeMap<SearchKey, Yield>,
+    /// The same for far shields, since the first request to an origin. No change begins these anew.
+    far: BTreeMap<SearchKey, FarYield>,
     last_source: Option<NodeName>,
     /// Those in a row of each node, and the time of the last.
     timeouts: BTreeMap<NodeName, (u32, Moment)>,
@@ -42,6 +48,11 @@ struct Yields {
 struct Yield {
     hit_at: Moment,
     misses: u64,
+}
+
+struct FarYield {
+    began_at: Moment,
+    last: Yield,
 }
 
 impl Searches {
@@ -73,6 +84,30 @@ impl Searches {
         let time = now.since(known.hit_at);
         let is_wanted = known.misses < MISSES_MAX || known.misses.is_multiple_of(SAMPLING);
         time < TIME_MAX || is_wanted && time < SAMPLING_TIME_MAX
+    }
+
+    /// Counts a miss that would go to the origin, and returns whether it asks far shields too.
+    pub(crate) fn begin_far(&self, key: &SearchKey, now: Moment) -> bool {
+        let far = &mut lock(&self.0).far;
+        if far.len() >= STANDINGS_MAX && !far.contains_key(key) {
+            return false;
+        }
+        let first = FarYield { began_at: now, last: Yield { hit_at: now, misses: 0 } };
+        let Yield { hit_at, misses } = &mut far.entry(key.clone()).or_insert(first).last;
+        *misses += 1;
+        let time = now.since(*hit_at);
+        match *misses <= FAR_MISSES_MAX {
+            true => time < SAMPLING_TIME_MAX,
+            false => time < TIME_MAX && misses.is_multiple_of(SAMPLING),
+        }
+    }
+
+    /// Notes a copy of this `age` at a far shield. One that it has from this node does not count.
+    pub(crate) fn note_far_hit(&self, key: &SearchKey, age: Duration, now: Moment) {
+        let far = &mut lock(&self.0).far;
+        if let Some(known) = far.get_mut(key).filter(|it| age >= now.since(it.began_at)) {
+            known.last = Yield { hit_at: now, misses: 0 };
+        }
     }
 
     /// Notes a copy of this `age`. One from after the change says nothing about previous owners.
@@ -114,4 +149,23 @@ fn digest(Mesh { view, alive }: &Mesh) -> u64 {
         (&it.name, it.instance.0, &it.region, weight, is_alive).hash(&mut hasher);
     }
     hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn far_shields_are_asked_for_as_long_as_they_have_old_copies() {
+        let searches = Searches::default();
+        let key = ("site".parse().unwrap(), "origin".to_owned());
+        let asking = |misses, now| (0..misses).filter(|_| searches.begin_far(&key, now)).count();
+        let later = Moment::START.plus(TIME_MAX);
+        assert_eq!(asking(64 + 80, Moment::START), 64 + 10);
+        searches.note_far_hit(&key, TIME_MAX / 2, later);
+        searches.restart(later);
+        assert_eq!(asking(80, later), 0);
+        searches.note_far_hit(&key, TIME_MAX, later);
+        assert_eq!(asking(64, later), 64);
+    }
 }

@@ -31,6 +31,8 @@ type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
 /// What this node has found out about origins, and how much it may ask of them.
 #[derive(Default)]
 pub struct Standings {
+    /// Whether this process has joined a running mesh, and so may have replaced its shields.
+    pub(crate) has_joined: bool,
     asked: Mutex<BTreeMap<Address<'static>, Arc<Standing>>>,
     /// The origins that fail at other nodes.
     hints: Mutex<BTreeMap<Mark, Fault>>,
@@ -87,7 +89,7 @@ impl Standings {
     /// The standings at a node that has just joined its mesh: its share of what origins take counts
     /// once all others have given up theirs.
     pub fn of_newcomer() -> Standings {
-        Standings { limits: Limits::of_newcomer(), ..Standings::default() }
+        Standings { limits: Limits::of_newcomer(), has_joined: true, ..Standings::default() }
     }
 
     /// The standing of `origin` for the distribution `site`.
