@@ -13,6 +13,7 @@ SIZES = [4 * KIB, 16 * KIB, 32 * KIB, 64 * KIB, 140 * KIB, 512 * KIB]
 MEAN_BYTES = sum(SIZES) // len(SIZES)
 FILM_BYTES = 32 * MIB
 ZIPF_EXPONENT = 0.8
+CRAWL = "crawl"
 
 
 @dataclass(frozen=True)
@@ -58,7 +59,21 @@ def crawl(content: float) -> Iterator[Visit]:
     """Every third request is for a URL that nobody requests again."""
     viewers = zipf(content)
     for number in itertools.count():
-        yield from [next(viewers), next(viewers), page("crawl", number)]
+        yield from [next(viewers), next(viewers), page(CRAWL, number)]
+
+
+def repeats(content: float) -> Iterator[Visit]:
+    """Two requests in three are a crawl's, and one of its URLs in ten is requested twice."""
+    rng = random.Random(3)
+    viewers = zipf(content)
+    for number in itertools.count():
+        yield from [page(CRAWL, number)] * (2 if rng.random() < 0.1 else 1)
+        if number % 2:
+            yield next(viewers)
+
+
+def crawled_bytes(visits: list[Visit]) -> int:
+    return sum(visit.size for visit in set(visits) if f"/{CRAWL}-" in visit.path)
 
 
 def video(content: float) -> Iterator[Visit]:
@@ -83,5 +98,6 @@ WORKLOADS: dict[str, tuple[Callable[[float], Iterator[Visit]], float]] = {
     "zipf": (zipf, 4),
     "shift": (shift, 4),
     "crawl": (crawl, 0.7),
+    "repeats": (repeats, 0.25),
     "video": (video, 4),
 }

@@ -149,7 +149,13 @@ impl Disk {
     }
 
     /// Notes the requests for `entry`, and returns whether it is worth writing.
-    pub(crate) fn admits(&self, key: &CacheKey, entry: &Entry, demand: Demand) -> bool {
+    pub(crate) fn admits(
+        &self,
+        key: &CacheKey,
+        entry: &Entry,
+        demand: Demand,
+        occasion: Occasion,
+    ) -> bool {
         let volume = self.shared.volume.load();
         let Some(volume) = volume.as_ref().filter(|it| it.accepts(demand.ownership)) else {
             return false;
@@ -166,6 +172,9 @@ impl Disk {
         let is_popular = demand.requests > 0 && {
             let mut admission = lock(&self.shared.admission);
             admission.age(self.bytes(), || volume.places.len());
+            if matches!(occasion, Occasion::Hit) {
+                admission.note_memory_hit(print(key));
+            }
             admission.admits(print(key), entry.weight(), demand.requests)
         };
         is_popular
@@ -185,7 +194,11 @@ impl Disk {
         }
         // Later uses need no lock: only a first return counts.
         if place.uses() <= 1 {
-            lock(&self.shared.admission).note_return(print(key));
+            let mut admission = lock(&self.shared.admission);
+            match was_read {
+                true => admission.note_return(print(key)),
+                false => admission.note_memory_hit(print(key)),
+            }
         }
     }
 

@@ -309,7 +309,7 @@ impl ports::Store for Store {
 
     fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: Demand) {
         if let Some(disk) = self.disk_for(&key) {
-            let is_admitted = disk.admits(&key, &entry, demand);
+            let is_admitted = disk.admits(&key, &entry, demand, Occasion::Fetch);
             disk.forget(&key);
             if is_admitted {
                 disk.offer(key, entry.clone(), demand.ownership, Occasion::Fetch);
@@ -347,7 +347,7 @@ impl ports::Store for Store {
             disk.note_hit(key, was_read);
         } else if !entry.is_restored()
             && let Some(ownership) = self.memory.ownership(key)
-            && disk.admits(key, entry, Demand { ownership, requests: 1 })
+            && disk.admits(key, entry, Demand { ownership, requests: 1 }, Occasion::Hit)
         {
             disk.offer(*key, entry.clone(), ownership, Occasion::Hit);
         }

@@ -4,6 +4,7 @@
 //! news it pays at the first request, for a large archive only at the third, and for a crawl never.
 //! So the disk watches three groups of keys: those that were requested once, twice, and those that
 //! it has evicted. A group is admitted while its keys return more often than the evicted ones.
+//! Only a request that memory cannot serve is a return: no write would have saved the others.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -52,6 +53,7 @@ struct Group {
 
 impl Admission {
     /// Notes `requests` for an object of `bytes` that the disk lacks. Returns whether it is admitted.
+    /// A hit in memory must have been noted first.
     pub(super) fn admits(&mut self, print: u64, bytes: u64, requests: usize) -> bool {
         self.note_return(print);
         let count = self.history.update(print, |count| count + requests) + requests;
@@ -80,6 +82,15 @@ impl Admission {
             }
             self.requested_twice.note_return(print);
             self.evicted.note_return(print);
+        }
+    }
+
+    /// Takes a key out of its group, since memory has served it.
+    pub(super) fn note_memory_hit(&mut self, print: u64) {
+        if self.is_watched(print) {
+            for group in [&mut self.requested_once, &mut self.requested_twice, &mut self.evicted] {
+                group.waiting.remove(&print);
+            }
         }
     }
 
@@ -173,6 +184,20 @@ mod tests {
         let admission = &mut Admission::default();
         assert_eq!(admitted(admission, (0..2_000).map(|number| number / 2)), 1_999);
         assert!(admitted(admission, OBJECTS..3 * OBJECTS) <= CREDIT_MAX as usize + 5);
+    }
+
+    #[test]
+    fn hits_in_memory_do_not_get_a_crawl_admitted() {
+        let admission = &mut Admission::default();
+        let mut firsts = 0;
+        for number in 0..OBJECTS {
+            firsts += admitted(admission, [number]);
+            if number % 10 == 0 {
+                admission.note_memory_hit(print(number));
+                assert_eq!(admitted(admission, [number]), 1, "it is the second request");
+            }
+        }
+        assert!(firsts <= 5, "{firsts}");
     }
 
     #[test]
