@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 /// Takes a function's code for the name of a header, and answers 401 to requests without it.
 /// With the header `X-Rewrite`, it rewrites them to that path instead. With `X-Lower-Case`, it first
-/// redirects to the path in lower case.
+/// redirects to the path in lower case. With `X-Redirect`, it always redirects to that.
 pub(crate) struct RequiredHeader;
 
 impl Functions for RequiredHeader {
@@ -19,6 +19,8 @@ impl Functions for RequiredHeader {
         let result = if headers.get("x-lower-case").is_some() && lower != uri {
             let headers = json!({ "location": { "value": lower } });
             json!({ "response": { "statusCode": 301, "headers": headers } })
+        } else if let Some(location) = headers.get("x-redirect") {
+            json!({ "response": { "statusCode": 301, "headers": { "location": location } } })
         } else if headers.get(&*call.function.code).is_some() {
             json!({ "request": request })
         } else if let Some(path) = headers.get("x-rewrite").map(|it| it["value"].clone()) {

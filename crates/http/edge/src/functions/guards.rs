@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::StatusCode;
 use http::header::{LOCATION, SET_COOKIE};
 use model::{Attributes, DefinitionName, Path};
-use policy::{OtherBehavior, is_same_page};
+use policy::{OtherBehavior, Relation, is_same_page};
 use ports::Account;
 use ports::resolved::{Detour, Resolved};
 use serve::{Refusal, Response, RuleAnswer};
@@ -49,7 +49,7 @@ pub(super) async fn run_all(
         account.note(&before);
         match verdict? {
             Verdict::Answers(response) => return Ok(Some(response)),
-            Verdict::Rewrites(to) if other.replaces(request.site()) => rewrites.push(to),
+            Verdict::Rewrites(to) if may_be_refusal(other, &to) => rewrites.push(to),
             Verdict::Rewrites(_) | Verdict::Admits => {}
         }
     }
@@ -98,11 +98,21 @@ async fn ask(
         let location = headers.get(LOCATION).and_then(|it| it.to_str().ok());
         let location = location.filter(|_| may_follow && !headers.contains_key(SET_COOKIE));
         match location.and_then(|it| other.correction(it, &request.sent.host, path.query())) {
+            // Its pattern does not cover this URL, so it may redirect without looking.
+            Some(corrected) if corrected == path => return Ok(Verdict::Admits),
             Some(corrected) => path = corrected,
             None => return Ok(Verdict::Answers(response)),
         }
         account.detail = None;
     }
+}
+
+/// Whether the function of `other` may refuse the viewer by sending it `to` that URL. One for all
+/// HTML files that only adds a prefix has moved the files, and not the directories.
+fn may_be_refusal(other: &OtherBehavior, to: &Resolved) -> bool {
+    let only_adds_prefix = to.asked.path.without_query().ends_with(other.path.as_str())
+        && !to.detour().is_some_and(Detour::has_origin);
+    other.replaces(&to.distribution) || other.relation == Relation::IndexFile && !only_adds_prefix
 }
 
 fn leads_elsewhere(before: &Path, now: &Resolved) -> bool {

@@ -15,7 +15,7 @@ use ports::{Body, authenticates_connection};
 use serve::respond::cache_status;
 use serve::{Consistency, Refusal, Response, respond, trace, viewer};
 
-use super::{Context, Flow};
+use super::{Context, Flow, image_guards};
 use crate::decision::{Decision, Lookup, PassReason};
 use crate::request::{Io, Kind};
 use crate::rules::Rules;
@@ -208,6 +208,7 @@ pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 pub(super) fn origin(cx: &mut Context<'_>) -> Flow {
     rules::pack_headers(cx.request);
     check(rules::choose_origin(cx.request, cx.account))?;
+    image_guards::compare_origins(cx)?;
     if cx.account.request_id.is_some() || cx.request.site().cloudfront_statuses {
         cloudfront::rewrite(cx.request, cx.account);
     }

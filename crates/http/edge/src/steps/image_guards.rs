@@ -4,6 +4,7 @@
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::StatusCode;
+use model::{Origin, Path};
 use ports::resolved::{Detour, Resolved};
 use serve::RuleAnswer;
 
@@ -39,10 +40,12 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
             cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
             return Flow::Break(decision);
         }
-        if is_diverted(&source, &image.resolved, outer) {
-            let reason = "a rule or function sends the source elsewhere, which the origin does not \
-                          know: the site needs nextjs_images = true";
-            return refuse(RuleAnswer::new(StatusCode::FORBIDDEN, "image-source", reason).into());
+        if is_rewritten(&image.resolved.asked.path, &source.resolved.asked.path) {
+            return diverted();
+        }
+        if let Some(id) = source.chosen_origin() {
+            let Ok(resolved) = source.resolved.at_origin(id) else { return diverted() };
+            source.resolved = resolved;
         }
         // The credentials that opened the source stay at the edge, as they would at its own URL.
         if let (Some(own), Some(met)) = (&mut outer.rule_effects, source.rule_effects) {
@@ -59,12 +62,33 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     check.boxed()
 }
 
-/// Whether `source` has got another path than it was `named` with, or another origin than the
-/// `outer` request gets. That may be a refusal, as with a placeholder for strangers.
-fn is_diverted(source: &ViewerRequest, named: &Resolved, outer: &ViewerRequest) -> bool {
-    let rule = |request: &ViewerRequest| request.rule_effects.as_ref()?.origin;
-    let has_same_function = source.resolved.place() == outer.resolved.place();
-    source.resolved.asked.path.without_query() != named.asked.path.without_query()
-        || rule(source).is_some_and(|index| Some(index) != rule(outer))
-        || source.resolved.detour().is_some_and(Detour::has_origin) && !has_same_function
+/// Refuses the request if a rule or function has chosen an origin for its source, and its own final
+/// origin is another one.
+#[inline]
+pub(super) fn compare_origins(cx: &Context<'_>) -> Flow {
+    fn origins(url: &Resolved) -> impl Iterator<Item = &Origin> {
+        url.distribution.origins_of(url.behavior())
+    }
+    let Some(image) = &cx.progress.image_source else { return Flow::Continue(()) };
+    let is_chosen = image.resolved.detour().is_some_and(Detour::has_origin);
+    match is_chosen && !origins(&image.resolved).eq(origins(&cx.request.resolved)) {
+        true => diverted(),
+        false => Flow::Continue(()),
+    }
+}
+
+/// Whether the `named` source has `now` got another path, or a parameter. Guards only remove some.
+fn is_rewritten(named: &Path, now: &Path) -> bool {
+    fn parameters(path: &Path) -> impl Iterator<Item = &str> {
+        path.query().into_iter().flat_map(|query| query.split('&')).filter(|it| !it.is_empty())
+    }
+    now.without_query() != named.without_query()
+        || parameters(now).any(|new| parameters(named).all(|old| old != new))
+}
+
+/// A source that is sent elsewhere may have been refused, as with a placeholder for strangers.
+fn diverted() -> Flow {
+    let reason = "a rule or function sends the source elsewhere, which the origin does not know: \
+                  the site needs nextjs_images = true";
+    refuse(RuleAnswer::new(StatusCode::FORBIDDEN, "image-source", reason).into())
 }

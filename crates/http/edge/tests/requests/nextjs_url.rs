@@ -57,10 +57,21 @@ fn second_source_is_refused() {
 #[test]
 fn source_that_a_guard_sends_elsewhere_is_refused() {
     let when = json!({ "path": "/a.jpg", "not": { "header": { "x-paid": "1" } } });
-    for (key, value) in [("rewrite", "/locked.jpg"), ("origin", "main")] {
-        let lab = lab(json!({ "nextjs_images": false, "rules": [{ "when": when, key: value }] }));
+    let lab = |rules| {
+        let origins = ["main", "other"].map(|id| json!({ "id": id, "domain_name": id }));
+        lab(json!({ "nextjs_images": false, "origins": origins, "rules": rules }))
+    };
+    let optimizer = json!({ "when": { "path": "/_next/*" }, "origin": "other" });
+    for (rules, expected) in [
+        (json!([{ "when": when, "rewrite": "/locked.jpg" }]), [200, 403]),
+        (json!([{ "when": when, "rewrite": "/a.jpg?blur=1" }]), [200, 403]),
+        (json!([{ "when": when, "origin": "other" }]), [200, 403]),
+        (json!([{ "when": when, "origin": "main" }]), [200, 200]),
+        (json!([{ "when": when, "origin": "other" }, optimizer]), [200, 200]),
+    ] {
+        let lab = lab(rules.clone());
         let status = |headers| lab.ask("e1", Ask::get(URL).with(headers)).status();
-        assert_eq!(["x-paid:1", ""].map(status), [200, 403], "{key}");
+        assert_eq!(["x-paid:1", ""].map(status), expected, "{rules}");
     }
 }
 

@@ -56,12 +56,22 @@ fn function_that_refuses_by_a_rewrite_or_after_a_redirect_holds_for_other_spelli
 }
 
 #[test]
-fn rewrite_of_an_index_file_holds_for_its_directory_unless_it_is_for_all_html_files() {
-    for (pattern, expected) in [("/staff/index.html", "/login"), ("*.html", "/staff/")] {
+fn rewrite_of_an_index_file_holds_for_its_directory_unless_it_only_moves_all_html_files() {
+    const MOVED: &str = "/legacy/staff/index.html";
+    for (pattern, expected) in [("/staff/index.html", MOVED), ("*.html", "/staff/")] {
         let html = json!({ "path_pattern": pattern, "functions": { "viewer_request": "own" } });
         let lab = lab(json!({ "cache_behaviors": [html] }));
-        assert_eq!(lab.ask("e1", Ask::get("/staff/").with("x-rewrite:/login")).body(), expected);
+        let get = |to| lab.ask("e1", Ask::get("/staff/").with(&format!("x-rewrite:{to}"))).body();
+        assert_eq!(["/login.html", MOVED].map(get), ["/login.html", expected]);
     }
+}
+
+#[test]
+fn function_that_removes_index_html_does_not_redirect_a_directory_to_itself() {
+    let html = json!({ "path_pattern": "*.html", "functions": { "viewer_request": "own" } });
+    let lab = lab(json!({ "cache_behaviors": [html] }));
+    let status = |target| lab.ask("e1", Ask::get(target).with("x-redirect:/docs/")).status();
+    assert_eq!(["/docs/index.html", "/docs/"].map(status), [301, 200]);
 }
 
 #[test]
