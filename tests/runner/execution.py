@@ -90,6 +90,7 @@ class Run:
         self.out = directory / f"{Path(program.executable).name}.out"
         self.err = self.out.with_suffix(".err")
         self.chars_read = 0
+        self.has_named_failure = False
         environment = os.environ | {
             "CARGO": CARGO,
             "CARGO_MANIFEST_DIR": str(program.manifest.parent),
@@ -118,6 +119,7 @@ class Run:
                 self.seconds_by_test[result[1]] = now - self.running.pop(result[1])
                 self.begin_next_test(now)
                 progress.count(self.program.name, result[1], result[2] == "FAILED")
+                self.has_named_failure |= result[2] == "FAILED"
         if not has_ended:
             return None
         status = self.process.returncode = os.waitstatus_to_exitcode(wait_status)
@@ -127,6 +129,10 @@ class Run:
             status = status or 1
             for test in self.running:
                 progress.count(self.program.name, test, True)
+        elif status != 0 and not self.has_named_failure:
+            # Other output has broken a result's line, or the program has failed after its tests.
+            for test in self.running or self.program.tests:
+                progress.on_failure(self.program.name, test)
         seconds = now - self.began
         cpu_seconds = usage.ru_utime + usage.ru_stime
         return Outcome(

@@ -12,6 +12,9 @@ from .workspace import Workspace
 # With other values of these, a suite runs other checks.
 VARIABLES = re.compile(r"CI|SEED|UPDATE|(SHOAL|TESTBED|PROPTEST)_.*|.*_CHECKS")
 
+# A run with other variables, or of another branch, must not erase the record of a long one.
+RECORDS_MAX = 16
+
 
 class Passes:
     """The record of one tree. Without git, it stays empty."""
@@ -31,14 +34,16 @@ class Passes:
             self.write([*others, suite] if has_passed else others)
 
     def revoke(self, suite: str) -> None:
-        """Leaves the record of another tree, or of other variables, as it is."""
+        """Also if a file has changed meanwhile: the failure may be that of this tree."""
         if suite in self.suites():
-            self.set(suite, False)
+            self.write([it for it in self.suites() if it != suite])
 
     def write(self, suites: list[str]) -> None:
+        others = [it for it in read(self.file).items() if it[0] != self.tree]
+        records = dict([*others, (self.tree, suites)][-RECORDS_MAX:])
         self.file.parent.mkdir(parents=True, exist_ok=True)
         new = self.file.with_suffix(f".{os.getpid()}")
-        new.write_text(json.dumps({self.tree: suites}) + "\n")
+        new.write_text(json.dumps(records) + "\n")
         new.replace(self.file)
 
     def present_tree(self) -> str | None:
