@@ -31,6 +31,7 @@ mod quorum;
 mod recovery;
 mod regions;
 mod retirement;
+mod replacement;
 mod slow_nodes;
 mod lost_logs;
 mod copied_logs;

@@ -38,12 +38,12 @@ class Reply:
 
 
 class ScriptedOrigin(ThreadingHTTPServer):
-    """Listens on loopback, at a free port unless one is given."""
+    """Listens on loopback and at a free port, unless others are given."""
 
     request_queue_size = 256
 
-    def __init__(self, script: Callable[[Request], Reply], port: int = 0) -> None:
-        super().__init__(("127.0.0.1", port), Handler)
+    def __init__(self, script: Callable[[Request], Reply], port: int = 0, host: str = "127.0.0.1") -> None:
+        super().__init__((host, port), Handler)
         self.script = script
         self.requests: list[Request] = []
 

@@ -1,6 +1,6 @@
 //! The Helm chart on a real API server, and `cluster/compose.yaml`. Their containers run as local
-//! processes, and are taken through failures by the scripts in `deployments/`. One more has origins
-//! behind a NAT and on loopback.
+//! processes, and are taken through failures by the scripts in `deployments/`. Two more have origins
+//! and nodes behind a NAT.
 
 #[path = "../../tests/skip.rs"]
 mod skip;
@@ -25,6 +25,11 @@ fn origins_behind_a_nat_and_on_loopback_serve_the_whole_mesh() {
         true => run(python, "nat.py"),
         false => skip::missing("target/app-tools"),
     }
+}
+
+#[test]
+fn all_machines_are_replaced_behind_nat_and_no_request_fails() {
+    run("python3", "replacement.py");
 }
 
 /// Runs a script in namespaces of its own: it has only loopback, and its processes end with it.

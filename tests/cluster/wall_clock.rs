@@ -41,7 +41,11 @@ impl WallClock {
 
     pub(super) fn advance_to_next_minute(&mut self) -> Result<()> {
         let now = UNIX_EPOCH.elapsed()?.as_secs() + self.offset_seconds;
-        self.offset_seconds += 60 - now % 60;
+        self.advance(60 - now % 60)
+    }
+
+    pub(super) fn advance(&mut self, seconds: u64) -> Result<()> {
+        self.offset_seconds += seconds;
         self.write()
     }
 

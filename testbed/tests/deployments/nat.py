@@ -11,6 +11,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from machines import HOME, SHOAL, add_machine, configure, connect, on, run, run_all, start
+
 APPS = Path(__file__).resolve().parents[3] / "tests/apps"
 sys.path.insert(0, str(APPS))
 
@@ -18,8 +20,6 @@ import kit  # noqa: E402
 import wordpress  # noqa: E402
 
 TESTBED = [Path(sys.argv[1]).resolve(), "--state", Path(sys.argv[2]) / "state", "--json"]
-HOME = Path(sys.argv[2])
-SHOAL = HOME / "shoal"
 # The testbed has a host for viewers in each region, in the order of their names. Those of `dsl`
 # and `fiber` are the routers.
 TOPOLOGY = """
@@ -47,40 +47,6 @@ domains = ["blog.test"]
 origin = "tunnel://home"
 preset = "wordpress"
 """
-
-
-def run(*command, **options):
-    done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
-    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
-    return done.stdout
-
-
-def on(machine, *command):
-    return ["ip", "netns", "exec", machine, *command]
-
-
-def start(name, command):
-    """The process ends with this PID namespace. Returns its log."""
-    log = HOME / f"{name}.log"
-    with log.open("w") as output:
-        subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-    return log
-
-
-def add_machine(name):
-    run("ip", "netns", "add", name)
-    run("ip", "-n", name, "link", "set", "lo", "up")
-
-
-def configure(machine, device, address):
-    run("ip", "-n", machine, "address", "add", f"{address}/24", "dev", device)
-    run("ip", "-n", machine, "link", "set", device, "up")
-
-
-def connect(machine, other):
-    """Gives `machine` the device eth0, whose other end is the device lan0 of `other`."""
-    peer = ["peer", "name", "lan0", "netns", other]
-    run("ip", "-n", machine, "link", "add", "name", "eth0", "type", "veth", *peer)
 
 
 def route_through(router):
@@ -176,23 +142,5 @@ def quick_start_then_invite():
         serves("first" if number % 2 else "second", number)
 
 
-def main():
-    os.chdir(HOME)
-    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
-        del os.environ[name]
-    os.environ |= {"HOME": str(HOME), "TMPDIR": str(HOME)}
-    run("ip", "link", "set", "lo", "up")
-    # The names of the namespaces are not seen outside.
-    run("mount", "--mkdir", "-t", "tmpfs", "tmpfs", "/run/netns")
-    SHOAL.symlink_to(TESTBED[0])
-    try:
-        quick_start_then_invite()
-        wordpress_behind_a_nat()
-    except BaseException:
-        for log in [*HOME.glob("*.log"), *HOME.glob("state/logs/*")]:
-            print(f"{log.name}:", *log.read_text().splitlines()[-20:], sep="\n")
-        raise
-
-
 if __name__ == "__main__":
-    main()
+    run_all(quick_start_then_invite, wordpress_behind_a_nat)

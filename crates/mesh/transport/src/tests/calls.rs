@@ -194,3 +194,30 @@ async fn gossip_never_waits_and_is_dropped_when_too_much_does() {
     assert_eq!(heard, first, "what was queued first is what arrived");
     assert!(heard.len() <= CASTS_QUEUED_MAX + 1);
 }
+
+#[tokio::test]
+async fn private_address_is_used_only_if_that_node_answers_there() {
+    let mesh = Mesh::new();
+    let [one, near, far] = ["one", "near", "far"].map(|name| mesh.node(name));
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    mesh.book.write("near", silent.local_addr().unwrap());
+    let private = near.links.local_addr();
+    mesh.book.private.lock().unwrap().extend([
+        (silent.local_addr().unwrap(), ("near".parse().unwrap(), private)),
+        (far.links.local_addr(), ("far".parse().unwrap(), private)),
+    ]);
+    assert_eq!(one.links.identify(&named("near")).await.unwrap().address, private);
+    assert_eq!(one.links.identify(&named("far")).await.unwrap().address, far.links.local_addr());
+}
+
+#[tokio::test]
+async fn call_back_comes_from_a_new_port_and_checks_who_answers() {
+    let mesh = Mesh::new();
+    let [one, two, other] = ["one", "two", "other"].map(|name| mesh.node(name));
+    let peer = one.links.identify(&named("two")).await.unwrap();
+    assert!(!one.links.reaches(&peer, other.links.local_addr()).await);
+    assert!(one.links.reaches(&peer, two.links.local_addr()).await);
+    let noted = mesh.book.noted.lock().unwrap();
+    let mut calls = noted.iter().filter(|it| it.name.as_str() == "one");
+    assert!(calls.any(|it| it.address != one.links.local_addr()));
+}

@@ -126,6 +126,8 @@ pub(crate) struct Mesh {
 #[derive(Default)]
 pub(crate) struct Book {
     addresses: Mutex<BTreeMap<NodeName, SocketAddr>>,
+    /// By the addresses that the nodes advertise.
+    pub(crate) private: Mutex<BTreeMap<SocketAddr, (NodeName, SocketAddr)>>,
     pub(crate) noted: Mutex<Vec<PeerIdentity>>,
     /// The names of refused nodes.
     pub(crate) revoked: Mutex<Vec<String>>,
@@ -140,6 +142,10 @@ impl Book {
 impl Directory for Book {
     fn address_of(&self, name: &NodeName) -> Option<SocketAddr> {
         self.addresses.lock().unwrap().get(name).copied()
+    }
+
+    fn private_address(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr)> {
+        self.private.lock().unwrap().get(&address).cloned()
     }
 
     fn welcomes(&self, peer: &PeerIdentity) -> Result<(), Refused> {
