@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use model::Attributes;
 use model::behavior::FixedResponse;
+use model::{Attributes, Path};
 use policy::bypass::{self, Match};
 use policy::{OtherBehavior, Relation};
 use ports::Account;
@@ -70,4 +70,12 @@ pub(crate) fn bypass(request: &ViewerRequest) -> Option<Match> {
         };
         Some(if is_rewritten { Match::Rule } else { matched })
     })
+}
+
+/// Whether a URL `now` has a parameter that it had not `before`. Such as `blur=1`, it may refuse.
+pub(crate) fn adds_parameter(before: &Path, now: &Path) -> bool {
+    fn parameters(path: &Path) -> impl Iterator<Item = &str> {
+        path.query().into_iter().flat_map(|query| query.split('&')).filter(|it| !it.is_empty())
+    }
+    parameters(now).any(|new| parameters(before).all(|old| old != new))
 }

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 /// Takes a function's code for the name of a header, and answers 401 to requests without it.
 /// With the header `X-Rewrite`, it rewrites them to that path instead. With `X-Lower-Case`, it first
-/// redirects to the path in lower case. With `X-Redirect`, it always redirects to that.
+/// redirects to the path in lower case. With `X-Redirect`, it always redirects to that. With `X-Blur`,
+/// it adds a parameter.
 pub(crate) struct RequiredHeader;
 
 impl Functions for RequiredHeader {
@@ -22,6 +23,9 @@ impl Functions for RequiredHeader {
         } else if let Some(location) = headers.get("x-redirect") {
             json!({ "response": { "statusCode": 301, "headers": { "location": location } } })
         } else if headers.get(&*call.function.code).is_some() {
+            json!({ "request": request })
+        } else if headers.get("x-blur").is_some() {
+            request["querystring"]["blur"] = json!({ "value": "1" });
             json!({ "request": request })
         } else if let Some(path) = headers.get("x-rewrite").map(|it| it["value"].clone()) {
             request["uri"] = path;

@@ -13,6 +13,7 @@ use serve::{Refusal, Response, RuleAnswer};
 
 use super::run;
 use crate::Edge;
+use crate::behaviors::adds_parameter;
 use crate::request::ViewerRequest;
 
 /// Calls of one function, which may correct the case, the final slash and the index file in turn.
@@ -20,10 +21,10 @@ const CALLS_MAX: usize = 4;
 
 /// What such a function has done.
 enum Verdict {
-    /// It has at most changed headers, the query, or the spelling of the path.
+    /// It has at most changed headers or the spelling of the path, or removed parameters.
     Admits,
     Answers(Response),
-    /// It has chosen another page or origin.
+    /// It has chosen another page or origin, or added a parameter.
     Rewrites(Resolved),
 }
 
@@ -87,23 +88,28 @@ async fn ask(
         let covered = Resolved::by(distribution.clone(), asked, detour);
         request.resolved = covered.map_err(|_| Refusal::Target)?;
         let Some(mut response) = run(edge, name.clone(), request, account).await? else {
-            return Ok(match leads_elsewhere(&path, &request.resolved) {
-                true => Verdict::Rewrites(request.resolved.clone()),
-                false => Verdict::Admits,
-            });
+            let now = &request.resolved;
+            return Ok(
+                match leads_elsewhere(&path, now) || adds_parameter(&path, &now.asked.path) {
+                    true => Verdict::Rewrites(request.resolved.clone()),
+                    false => Verdict::Admits,
+                },
+            );
         };
         calls += 1;
         let may_follow = response.status.is_redirection() && calls < CALLS_MAX;
         let headers = response.headers.unpacked();
         let location = headers.get(LOCATION).and_then(|it| it.to_str().ok());
         let location = location.filter(|_| may_follow && !headers.contains_key(SET_COOKIE));
-        match location.and_then(|it| other.correction(it, &request.sent.host, path.query())) {
-            // Its pattern does not cover this URL, so it may redirect without looking.
-            Some(corrected) if corrected == path => return Ok(Verdict::Admits),
-            Some(corrected) => path = corrected,
-            None => return Ok(Verdict::Answers(response)),
-        }
+        let corrected =
+            location.and_then(|it| other.correction(it, &request.sent.host, path.query()));
+        let Some(corrected) = corrected else { return Ok(Verdict::Answers(response)) };
         account.detail = None;
+        // Its pattern does not cover this URL, so it may redirect without looking.
+        if corrected == path {
+            return Ok(Verdict::Admits);
+        }
+        path = corrected;
     }
 }
 

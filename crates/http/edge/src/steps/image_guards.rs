@@ -10,6 +10,7 @@ use serve::RuleAnswer;
 
 use super::actions::refuse;
 use super::{Context, Flow, Progress};
+use crate::behaviors::adds_parameter;
 use crate::decision::Decision;
 use crate::request::{Kind, SentUrl, ViewerRequest};
 
@@ -79,11 +80,7 @@ pub(super) fn compare_origins(cx: &Context<'_>) -> Flow {
 
 /// Whether the `named` source has `now` got another path, or a parameter. Guards only remove some.
 fn is_rewritten(named: &Path, now: &Path) -> bool {
-    fn parameters(path: &Path) -> impl Iterator<Item = &str> {
-        path.query().into_iter().flat_map(|query| query.split('&')).filter(|it| !it.is_empty())
-    }
-    now.without_query() != named.without_query()
-        || parameters(now).any(|new| parameters(named).all(|old| old != new))
+    now.without_query() != named.without_query() || adds_parameter(named, now)
 }
 
 /// A source that is sent elsewhere may have been refused, as with a placeholder for strangers.

@@ -49,6 +49,7 @@ fn function_that_refuses_by_a_rewrite_or_after_a_redirect_holds_for_other_spelli
         let get = |headers| lab.ask("e1", Ask::get(target).with(headers));
         assert_eq!(get("x-staff:1").body(), target);
         assert_eq!(get("x-rewrite:/login.html").body(), "/login.html");
+        assert!(get("x-blur:1").body().ends_with("?blur=1"));
     }
     let get = |headers| lab.ask("e1", Ask::get("/Staff/a").with(headers));
     assert_eq!(get("x-lower-case:1").status(), 401);
