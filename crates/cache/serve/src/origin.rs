@@ -228,7 +228,7 @@ pub(crate) fn answered(
     let received_at = world.host.now();
     let headers = answer.headers;
     let delay = received_at.since(requested_at);
-    let initial_age = caching::initial_age(&headers, world.host.corrected_wall(), delay);
+    let initial_age = caching::initial_age(&headers, world.wall_for_ages(), delay);
     let from_before = caching::said_age(&headers).map(longest);
     let head = Head {
         status: answer.status,

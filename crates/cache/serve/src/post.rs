@@ -63,7 +63,7 @@ impl Posted {
         let tags = caching::tags(&secret, &request.resolved.asked.host, &headers).ok()?;
         let received_at = world.host.now();
         let delay = received_at.since(requested_at);
-        let initial_age = caching::initial_age(&headers, world.host.corrected_wall(), delay);
+        let initial_age = caching::initial_age(&headers, world.wall_for_ages(), delay);
         let headers = caching::reusable(&headers, policy).unwrap_or(headers);
         let as_of = match purge {
             None => as_of,

@@ -17,7 +17,7 @@ pub(crate) mod versioned;
 pub(crate) mod images;
 
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures_util::future::BoxFuture;
 use model::{CacheKey, DistributionName, NodeName, Origin, Region, Tiers};
@@ -89,6 +89,12 @@ pub struct World {
 }
 
 impl World {
+    /// The time against which an origin's `Date` gives an age. A slow clock is not corrected for
+    /// that: the origin may run on the same machine.
+    pub(crate) fn wall_for_ages(&self) -> SystemTime {
+        self.host.wall().min(self.host.corrected_wall())
+    }
+
     /// Seconds since 1970.
     pub fn date(&self) -> u64 {
         self.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()

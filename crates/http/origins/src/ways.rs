@@ -24,6 +24,7 @@ pub trait Relay: std::fmt::Debug + Send + Sync {
         domain_name: &'a str,
         port: u16,
         via: &'a [NodeName],
+        is_websocket: bool,
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>>;
 
     /// Waits while all nodes of `via` that could connect are restarting. That has a limit of its own.

@@ -30,10 +30,16 @@ pub async fn hand_over(node: &Node, secrets: &[Arc<dyn VoterSecret>]) {
         transfer_leadership(node, &others).await;
         return;
     }
+    others.retain(|peer| can_succeed(node, peer));
     // `retire` may have said of a drained node that it can go.
-    others.retain(|peer| node.follow.replica.state().draining_since(&peer.name).is_none());
-    if let Some(successor) = others.iter().find(|peer| can_succeed(node, peer)) {
-        transfer_vote(node, successor, secrets).await;
+    let state = Arc::clone(&node.follow.replica.state());
+    match others.iter().find(|peer| state.draining_since(&peer.name).is_none()) {
+        Some(successor) => transfer_vote(node, successor, secrets).await,
+        None if others.is_empty() => {}
+        None => tracing::warn!(
+            "the other nodes are drained, and get no vote: purges wait until this node runs again. \
+             Run `shoal undrain` before you stop it for long"
+        ),
     }
 }
 

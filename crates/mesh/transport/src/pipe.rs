@@ -62,6 +62,14 @@ impl Pipe {
         })
     }
 
+    /// Lets reading fail once `end` is ready.
+    pub fn until(self, end: BoxFuture<'static, ()>) -> Pipe {
+        let failure = end.map(|()| Some(Err(ErrorKind::ConnectionReset.into()))).into_stream();
+        let frames = self.frames.map(Some).chain(stream::iter([None]));
+        let both = stream::select(frames, failure);
+        Pipe { frames: both.scan((), |(), frame| std::future::ready(frame)).boxed(), ..self }
+    }
+
     /// Calls `see` when reading fails.
     pub fn inspect_errors(self, mut see: impl FnMut() + Send + 'static) -> Pipe {
         Pipe { frames: self.frames.inspect_err(move |_| see()).boxed(), ..self }

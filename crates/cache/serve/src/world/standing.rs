@@ -31,7 +31,7 @@ type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
 /// What this node has found out about origins, and how much it may ask of them.
 #[derive(Default)]
 pub struct Standings {
-    /// Whether this process has joined a running mesh, and so may have replaced its shields.
+    /// Whether this node has lately joined a running mesh, and so may have replaced its shields.
     pub(crate) has_joined: bool,
     asked: Mutex<BTreeMap<Address<'static>, Arc<Standing>>>,
     /// The origins that fail at other nodes.
@@ -90,6 +90,11 @@ impl Standings {
     /// once all others have given up theirs.
     pub fn of_newcomer() -> Standings {
         Standings { limits: Limits::of_newcomer(), has_joined: true, ..Standings::default() }
+    }
+
+    /// Those of a member that has joined shortly before this process.
+    pub fn of_recent_member() -> Standings {
+        Standings { has_joined: true, ..Standings::default() }
     }
 
     /// The standing of `origin` for the distribution `site`.

@@ -23,6 +23,7 @@ use tokio::time::{self, Instant};
 use tokio_util::either::Either;
 
 use crate::affinity::Owner;
+use crate::destination::Purpose;
 use crate::pool::{Lane, fallback};
 use crate::stream::{Plain, Relayed, Stream};
 
@@ -120,7 +121,12 @@ async fn relayed(
     else {
         return Ok(None);
     };
-    match time::timeout_at(due, relay.open(&to.name, to.port, &to.via)).await {
+    match time::timeout_at(
+        due,
+        relay.open(&to.name, to.port, &to.via, lane.purpose == Purpose::WebSockets),
+    )
+    .await
+    {
         Ok(opened) => {
             opened.map_err(|why| OriginError::Unreachable(format!("{}: {why}", lane.address)))
         }

@@ -23,6 +23,7 @@ impl Relay for Peer {
         _: &'a str,
         _: u16,
         _: &'a [NodeName],
+        _: bool,
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>> {
         Box::pin(async { Ok(None) })
     }

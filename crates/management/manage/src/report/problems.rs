@@ -64,9 +64,16 @@ impl Session {
             0 => "the mesh has no leader".to_owned(),
             _ => format!("the mesh has no quorum without {}", dead.join(", ")),
         };
+        let mut others = peers.iter().filter(|it| it.name != self.me.name);
+        let advice = match !dead.is_empty() && others.all(|it| it.protocol.is_none()) {
+            true => {
+                ". This node has heard of no other: if they have moved or were replaced, start it with --seed"
+            }
+            false => "",
+        };
         Some(Trouble::new(
             QUORUM.into(),
-            format!("{cause}: serving goes on, but purges and changes wait"),
+            format!("{cause}: serving goes on, but purges and changes wait{advice}"),
         ))
     }
 

@@ -68,7 +68,9 @@ impl Status {
             nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(word)
         };
         match (&working[..], failed.len()) {
-            ([voter], 0) if nodes.len() > 1 => Some(Status::single_voter_warning(&voter.name)),
+            ([voter], 0) if nodes.len() > 1 && voter.role == NodeRole::Leader => {
+                Some(Status::single_voter_warning(&voter.name))
+            }
             (_, count @ 1..) if (count + 1..=count + 2).contains(&working.len()) => Some(format!(
                 "if {} fails too, {WITHOUT_QUORUM}. Bring {} back first",
                 names(&working, " or "),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use manage::view::{HandOver, HandOverRequest};
+use manage::view::{HandOver, HandOverRequest, Status};
 use model::NodeName;
 use terminal::output;
 use terminal::units::{count, grouped, size};
@@ -14,6 +14,7 @@ use crate::client::{Globals, Retry};
 
 /// Longer than the node may take for a step.
 const TIMEOUT: Duration = Duration::from_secs(310);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(10);
 /// Until all nodes have built their rings anew, and the node's last fetches have ended.
 const SETTLING: Duration = Duration::from_secs(1);
 /// Steps in a second, so that the bytes do not come in bursts.
@@ -43,8 +44,17 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let drained_at = Instant::now();
     sleep(SETTLING).await;
     let done = hand_over(&name, rate_mbps * 1_000_000 / 8, globals).await;
-    let done = done.with_context(|| format!("keep {name} running, and repeat the command"))?;
+    let done = done.with_context(|| format!("{name} is drained, and cannot go yet. Keep it running, and repeat the command or run `shoal undrain {name}`"))?;
     drain::wait_for_resolvers(&name, ttl.saturating_sub(drained_at.elapsed().as_secs())).await;
+    // Only advice is missing if this fails.
+    if let Ok(status) = globals.admin.get::<Status>("/v1/status", STATUS_TIMEOUT).await
+        && !globals.json
+    {
+        let able = status.nodes.iter().filter(|it| !it.draining && it.tiers != ["edge"]).count();
+        let voter = status.leader.filter(|_| able < 3);
+        let warning = voter.map(|it| Status::single_voter_warning(&it));
+        warning.iter().for_each(|it| output::note(format!("Only one node will vote: {it}")));
+    }
     globals.show(&done, || {
         let copied = count(done.copied, "cache entry", "cache entries");
         let skipped = match done.skipped {

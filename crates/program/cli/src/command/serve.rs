@@ -76,7 +76,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "HOST:PORT")]
     advertise: Option<Advertise>,
     /// Present address of another member, if all that this node knows have changed; may be repeated.
-    #[arg(long = "seed", value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "join")]
+    #[arg(long = "seed", value_name = "HOST:PORT", value_delimiter = ',')]
     seeds: Vec<String>,
     /// Address for commands such as `shoal purge` [default: 127.0.0.1:7480].
     #[arg(long, value_name = "ADDR")]

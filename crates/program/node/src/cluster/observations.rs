@@ -17,7 +17,7 @@ use offload::spawn_blocking;
 use serve::lock;
 use tokio::time::{sleep, timeout};
 use transport::{Links, PeerIdentity, Target};
-use wire::observation::OBSERVE_PROTOCOL;
+use wire::observation::{OBSERVE_PROTOCOL, Observation};
 
 use crate::cluster::clock::{Reading, Skew};
 use crate::cluster::foundation::Foundation;
@@ -57,7 +57,7 @@ pub(crate) async fn at_start(
     let own = given.map_or(known, OwnAddress::plain);
     directory.advertise(own.advertised, own.private());
     let is_new = matches!(MemberFile::read(&config.data_dir), Ok(None));
-    if !is_new || !finds_address(config) {
+    if !is_new || given.is_some() || local.ip().is_loopback() {
         return own;
     }
     let asked = timeout(START_TIMEOUT, ask_seeds(config, links, own)).await;
@@ -67,10 +67,6 @@ pub(crate) async fn at_start(
     directory.advertise(better.advertised, better.private());
     links.reconnect();
     better
-}
-
-fn finds_address(config: &Config) -> bool {
-    config.advertise.is_none() && !config.listen.ip().is_loopback()
 }
 
 /// A better address, by the first seed that answers.
@@ -107,8 +103,9 @@ pub(crate) struct Observer {
     skew: Arc<Mutex<Option<Skew>>>,
     data_dir: PathBuf,
     file: AddressFile,
-    /// None if the address is given.
-    own: Option<OwnAddress>,
+    own: OwnAddress,
+    /// Whether that is from `--advertise`.
+    is_given: bool,
     /// When peers have last called back, and the other addresses that they had seen.
     called_back: Option<(Moment, BTreeSet<IpAddr>)>,
     has_warned: bool,
@@ -126,7 +123,8 @@ impl Observer {
             skew: services.clock_skew.clone(),
             data_dir: config.data_dir.clone(),
             file: AddressFile::read(&config.data_dir),
-            own: finds_address(config).then_some(OwnAddress { local, advertised }),
+            own: OwnAddress { local, advertised },
+            is_given: config.advertise.is_some(),
             called_back: None,
             has_warned: false,
         }
@@ -192,9 +190,10 @@ impl Observer {
         mut senders: BTreeSet<IpAddr>,
         peers: &[PeerIdentity],
     ) -> Option<OwnAddress> {
-        let own = self.own?;
+        let own = self.own;
         let now = Machine.now();
-        senders.retain(|it| *it != own.advertised.ip() && *it != own.local.ip());
+        senders
+            .retain(|it| *it != own.advertised.ip() && *it != own.local.ip() && !it.is_loopback());
         let is_tried = |(at, tried): &(Moment, BTreeSet<IpAddr>)| {
             now.since(*at) < CALL_BACK_INTERVAL && senders.is_subset(tried)
         };
@@ -203,16 +202,25 @@ impl Observer {
         }
         let calls = peers.iter().map(|it| observation::ask(&self.links, it, Some(own.call_back())));
         let observed = Vec::from_iter(join_all(calls).await.into_iter().flatten());
-        let is_isolated = !observed.is_empty() && observed.iter().all(|it| it.reached.is_empty());
-        if is_isolated && !std::mem::replace(&mut self.has_warned, true) {
+        self.called_back = Some((now, senders));
+        let is_reached = |it: &Observation| match self.is_given {
+            true => it.reached.contains(&own.advertised),
+            false => !it.reached.is_empty(),
+        };
+        if !self.has_warned
+            && !observed.iter().any(is_reached)
+            && let Some(Observation { sender, .. }) = observed.first()
+        {
+            self.has_warned = true;
             tracing::warn!(
-                "other nodes cannot connect to this one, so it shares no cache with them: open UDP \
-                 port {} at {}, or give its address with --advertise",
-                own.local.port(),
-                observed[0].sender
+                "other nodes cannot connect to this one at {}, and see it send from {sender}: open \
+                 its UDP port, or give its present address with --advertise",
+                own.advertised
             );
         }
-        self.called_back = Some((now, senders));
+        if self.is_given || self.links.local_addr().ip().is_loopback() {
+            return None;
+        }
         let local = own_address::local(self.links.local_addr());
         // An older node may reach only the present address, and knows no private ones.
         let is_older = |protocol: Option<u16>| protocol.is_some_and(|it| it < OBSERVE_PROTOCOL);

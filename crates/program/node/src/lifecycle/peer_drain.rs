@@ -11,10 +11,13 @@ use std::time::Duration;
 
 use serve::lock;
 use tokio::time::{Instant, sleep, timeout_at};
-use wire::members::PauseRelay;
+use wire::members::{PAUSE_TIMEOUT, PauseRelay};
 
 use crate::mesh::relay::Relay;
 
+/// The notices of the last pause, each of which waits for [`PAUSE_TIMEOUT`]. Peers hold a request for
+/// 20 s, and the restart takes some of these.
+const NOTICES_MAX: u32 = 3;
 const POLL: Duration = Duration::from_millis(20);
 
 /// What this node does for others.
@@ -39,22 +42,35 @@ impl PeerDrain {
         self.is_paused.load(Ordering::Acquire)
     }
 
-    /// Returns once peers hold their requests and have no connections left, or after `deadline`.
+    /// Returns once peers hold their requests and have no connections left, or at `deadline`.
     pub(crate) async fn close_connections(
         &self,
         relay: &Relay,
         will_return: bool,
         deadline: Instant,
     ) {
-        if !self.pause(relay, will_return).await && Instant::now() < deadline {
+        let last_pause = deadline.checked_sub(2 * PAUSE_TIMEOUT).unwrap_or(deadline);
+        if Instant::now() + PAUSE_TIMEOUT < last_pause {
+            if self.notify(relay, will_return).await {
+                return;
+            }
             self.resume();
-            drop(timeout_at(deadline, self.connections.present_ended()).await);
-            self.pause(relay, will_return).await;
+            drop(timeout_at(last_pause, self.connections.present_ended()).await);
+        }
+        self.pause(relay, will_return, deadline).await;
+    }
+
+    /// The same with only one pause, which may last a little beyond `deadline`.
+    pub(crate) async fn pause(&self, relay: &Relay, will_return: bool, deadline: Instant) {
+        for _ in 0..NOTICES_MAX {
+            if self.notify(relay, will_return).await || Instant::now() + PAUSE_TIMEOUT > deadline {
+                return;
+            }
         }
     }
 
     /// Has peers hold their requests. Returns whether their connections have ended in time.
-    pub(crate) async fn pause(&self, relay: &Relay, will_return: bool) -> bool {
+    async fn notify(&self, relay: &Relay, will_return: bool) -> bool {
         if !self.connections.has_had_any() && !relay.is_in_a_via() {
             return true;
         }

@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use gateway::Shutdown;
 use offload::spawn_blocking;
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::foundation::Foundation;
@@ -31,10 +31,10 @@ const LAST_WRITES: Duration = Duration::from_secs(5);
 /// How long admin requests may delay a handover, while viewers wait in the backlog.
 const ADMIN_HANDOVER: Duration = Duration::from_millis(500);
 
-/// How long peers hold their requests while a restart waits for this node's own viewers.
+/// How long peers hold their requests while a stop waits for this node's own viewers.
 const VIEWERS_PAUSE: Duration = Duration::from_secs(2);
 /// What viewers get of the drain timeout, however long peers have taken.
-const VIEWERS_DRAIN_MIN: Duration = Duration::from_secs(5);
+const VIEWERS_DRAIN_MIN: Duration = Duration::from_secs(3);
 /// How long the last responses to peers may take, once the next owners get their requests.
 const LAST_RESPONSES: Duration = Duration::from_secs(1);
 
@@ -110,27 +110,37 @@ impl Servers {
         let Services { peer_drain, relay, viewer_settings, .. } = services;
         let drain = viewer_settings.borrow().limits.drain;
         let deadline = Instant::now() + drain;
-        let responses = timeout_at(deadline, peer_drain.responses.present_ended());
-        if stop == Stop::Close {
-            tracing::info!("stopping: finishing running responses");
-            control.close_sockets();
-            self.closing.cancel();
-            drop(tokio::join!(self.viewers, self.operators, responses));
-            return peer_drain.close_connections(relay, false, deadline).await;
+        let will_return = stop != Stop::Close;
+        tracing::info!(
+            "{}",
+            match will_return {
+                true => "stopping for a restart: finishing running responses, the ports stay open",
+                false => "stopping: finishing running responses",
+            }
+        );
+        // Peers come first, and viewers are served meanwhile. A peer gets most bodies elsewhere too,
+        // so no supervisor's timeout is spent on them.
+        if will_return {
+            drop(timeout(drain / 2, peer_drain.responses.present_ended()).await);
         }
-        tracing::info!("stopping for a restart: finishing running responses, the ports stay open");
-        // Peers come first, since new viewers wait in the backlog once the last has been served.
-        drop(responses.await);
-        peer_drain.close_connections(relay, true, deadline).await;
+        peer_drain.close_connections(relay, will_return, deadline).await;
         let left = deadline.duration_since(Instant::now()).max(VIEWERS_DRAIN_MIN).min(drain);
         viewer_settings.send_modify(|settings| settings.limits.drain = left);
-        self.connections.hand_over();
+        if will_return {
+            self.connections.hand_over();
+        } else {
+            control.close_sockets();
+            self.closing.cancel();
+        }
         if timeout(VIEWERS_PAUSE, &mut self.viewers).await.is_err() {
             peer_drain.resume();
             drop(self.viewers.await);
-            peer_drain.pause(relay, true).await;
+            peer_drain.pause(relay, will_return, deadline).await;
         }
-        drop(timeout(ADMIN_HANDOVER, self.operators).await);
+        match will_return {
+            true => drop(timeout(ADMIN_HANDOVER, self.operators).await),
+            false => drop(self.operators.await),
+        }
     }
 }
 

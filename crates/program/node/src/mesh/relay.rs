@@ -71,6 +71,7 @@ impl origins::Relay for Relay {
         domain_name: &'a str,
         port: u16,
         via: &'a [NodeName],
+        is_websocket: bool,
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>> {
         if let Some(site) =
             local_name(domain_name).filter(|_| via.is_empty() || self.member().is_among(via))
@@ -89,6 +90,10 @@ impl origins::Relay for Relay {
             };
             for node in self.in_order(nodes, domain_name).into_iter().take(ATTEMPTS_MAX) {
                 match self.through(&node, &dial).await {
+                    // It would never end by itself, and its client connects again.
+                    Ok(pipe) if is_websocket => {
+                        return Ok(Some(pipe.until(self.pauses.next(node))));
+                    }
                     Ok(pipe) => return Ok(Some(pipe)),
                     Err(reason) => failure = format!("through {node}: {reason}"),
                 }

@@ -5,12 +5,13 @@
 //! is, which at worst gives them one each.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use follow::nodes::Handlers;
 use model::sort::{self, CollectTree};
-use model::{Member, Moment, NodeName};
+use model::{Member, Moment, NodeName, Region};
 use placement::regions;
 use wire::regions::{Locate, Location, RegionsDigest, Relocate};
 
@@ -28,20 +29,36 @@ const FOUNDING_TIMEOUT: Duration = Duration::from_secs(30);
 struct Founder(Option<(NodeName, Moment)>);
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
-    let shared = Arc::new((node.follow.clone(), Mutex::new(Founder::default())));
+    let shared = Arc::new((node.member.clone(), Mutex::new(Founder::default())));
     handlers.add(&shared, |shared, request: Locate| async move {
-        let (follow, founder) = &*shared;
+        let (adapters::Node { follow, gossip, .. }, founder) = &*shared;
         let mut founder = founder.lock().unwrap_or_else(PoisonError::into_inner);
         let state = follow.replica.state();
         let mut peers = follow.members.peers();
         sort::by_key(&mut peers, |peer| !peer.alive);
         let roster: Vec<_> = peers.iter().filter_map(|peer| state.member(&peer.name)).collect();
-        Ok(founder.locate(request, &roster, Machine.now()))
+        let mut location = founder.locate(request, &roster, Machine.now());
+        if let Location::Measure(nodes, _) = &mut location {
+            let facts = gossip.facts();
+            let private = |it: &&Member| Some((it.region.clone(), facts.get(&it.name)?.0.private?));
+            add_private(nodes, &Vec::from_iter(roster.iter().filter_map(private)));
+        }
+        Ok(location)
     });
     handlers.add(node, |node, Relocate(secret)| async move {
         let installed = relocation::install(&node.papers, &node.certifier, secret).await;
         Ok(installed.map_err(|refused| refused.0))
     });
+}
+
+/// A neighbour of a node behind a NAT may reach only its private address. One that two regions use
+/// would not tell them apart.
+fn add_private(nodes: &mut Vec<(Region, SocketAddr)>, private: &[(Region, SocketAddr)]) {
+    let all = [nodes.as_slice(), private].concat();
+    let is_distinct = |(region, address): &&(Region, SocketAddr)| {
+        all.iter().all(|other| other.1 != *address || other.0 == *region)
+    };
+    nodes.extend(private.iter().filter(is_distinct).take(MEASURED_MAX - nodes.len()).cloned());
 }
 
 impl Founder {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use follow::join_all;
+use futures_util::future::BoxFuture;
 use model::{Moment, NodeName};
 use origins::Outbound;
 use ports::Members;
@@ -21,6 +22,8 @@ use crate::system::host::Machine;
 
 /// How long after its last notice requests wait for a node.
 const HOLD_MAX: Duration = Duration::from_secs(20);
+/// The same for one that stops. A supervisor may start it again.
+const STOP_HOLD_MAX: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(50);
 
 /// The nodes through which no connection is to be opened.
@@ -36,6 +39,12 @@ struct Pause {
 impl Pauses {
     pub(super) fn has(&self, node: &NodeName) -> bool {
         self.0.borrow().contains_key(node)
+    }
+
+    /// Waits until `node` is paused.
+    pub(super) fn next(&self, node: NodeName) -> BoxFuture<'static, ()> {
+        let mut all = self.0.subscribe();
+        Box::pin(async move { drop(all.wait_for(|all| all.contains_key(&node)).await) })
     }
 }
 
@@ -88,12 +97,12 @@ impl Relay {
 
     async fn end_if_over(&self, node: &NodeName, pause: Pause) {
         let is_over = match self.nodes.ask(node, &IsRelayPaused).await {
-            Ok(true) => false,
+            Ok(true) | Err(_) => false,
             // The connection for bodies may have failed later than the one for queries.
             Ok(false) => self.links.prepare(&Target::Node(node.clone())).await.is_ok(),
-            Err(_) => !pause.will_return,
         };
-        if is_over || Machine.now().since(pause.since) > HOLD_MAX {
+        let limit = if pause.will_return { HOLD_MAX } else { STOP_HOLD_MAX };
+        if is_over || Machine.now().since(pause.since) > limit {
             // A later notice stays.
             self.pauses.0.send_modify(|all| all.retain(|name, it| name != node || *it != pause));
         }
