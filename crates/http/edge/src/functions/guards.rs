@@ -116,8 +116,9 @@ async fn ask(
 /// Whether the function of `other` may refuse the viewer by sending it `to` that URL. One for all
 /// HTML files that only adds a prefix has moved the files, and not the directories.
 fn may_be_refusal(other: &OtherBehavior, to: &Resolved) -> bool {
-    let only_adds_prefix = to.asked.path.without_query().ends_with(other.path.as_str())
-        && !to.detour().is_some_and(Detour::has_origin);
+    let prefix = to.asked.path.without_query().strip_suffix(other.path.as_str());
+    let only_adds_prefix =
+        prefix.is_some_and(|it| !it.is_empty()) && !to.detour().is_some_and(Detour::has_origin);
     other.replaces(&to.distribution) || other.relation == Relation::IndexFile && !only_adds_prefix
 }
 

@@ -64,6 +64,8 @@ fn rewrite_of_an_index_file_holds_for_its_directory_unless_it_only_moves_all_htm
         let lab = lab(json!({ "cache_behaviors": [html] }));
         let get = |to| lab.ask("e1", Ask::get("/staff/").with(&format!("x-rewrite:{to}"))).body();
         assert_eq!(["/login.html", MOVED].map(get), ["/login.html", expected]);
+        let blurred = lab.ask("e1", Ask::get("/staff/").with("x-blur:1"));
+        assert_eq!(blurred.body(), "/staff/index.html?blur=1");
     }
 }
 
