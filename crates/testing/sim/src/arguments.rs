@@ -31,7 +31,7 @@ network and disks are simulated, and everything follows from one seed.
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
                             moves, writes, sites, damage, addresses, management, limits, rollouts,
-                            distance, hand-overs, stale-if-error, deploys
+                            distance, hand-overs, stale-if-error, deploys, replacements
                             (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --length P                shortens the run of one seed to P percent
@@ -58,6 +58,7 @@ Guarantees:
   limit      an origin never has more requests in progress than it takes
   identity   nobody answers Raft messages as an instance whose log is lost
   roster     after the last fault, every roster has each node's present instance and address
+  quorum     an operator who stops only the nodes that can go never loses the quorum
   tokens     once a revocation is fenced, no node accepts the token, and no command with it succeeds
   conditions of the conditional writes for one version of a resource, at most one succeeds
   one_version during rollouts, no answer mixes two versions of a distribution
@@ -81,6 +82,7 @@ cases are for situations that are rare with random faults:
   addresses  some nodes, or all voters, come back at new addresses (only l1)
   distance   RTTs of up to 400 ms, loss, slow disks, and a follower that stalls (only l1)
   hand-overs two such nodes stop and crash, and lose their unsynced writes (only l1)
+  replacements an operator retires, stops, deletes and adds machines, while one is off (only l1)
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)
   writes     viewers change pages with POST, and read them again through the same edge
   management tokens are revoked while they are in use, and conditional writes race each other

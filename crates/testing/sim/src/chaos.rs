@@ -9,6 +9,7 @@ mod hand_overs;
 mod holdouts;
 mod moves;
 mod recovery;
+mod replacements;
 mod restarts;
 mod returns;
 
@@ -50,6 +51,7 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         }
         Profile::Distance => return distance::reign(&stage, &mut dice, until).await,
         Profile::HandOvers => return hand_overs::reign(&stage, &mut dice, until).await,
+        Profile::Replacements => return replacements::reign(&stage, &mut dice, until).await,
         Profile::StaleIfError => return holdouts::reign(&stage, &mut dice, until).await,
         Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
         Profile::Ordinary

@@ -31,6 +31,7 @@ pub(crate) mod stable_leader;
 pub(crate) mod secrets;
 pub(crate) mod durable;
 pub(crate) mod derived;
+pub(crate) mod quorum;
 mod places;
 
 use std::fmt;
@@ -106,11 +107,13 @@ pub enum Promise {
     Durable,
     /// Every purge of an input covers what is derived from it.
     Derived,
+    /// An operator who stops only what can go never loses the quorum.
+    Quorum,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 30] = [
+    pub const ALL: [Promise; 31] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -141,6 +144,7 @@ impl Promise {
         Promise::Secrets,
         Promise::Durable,
         Promise::Derived,
+        Promise::Quorum,
     ];
 
     /// The checker's name.
@@ -176,6 +180,7 @@ impl Promise {
             Promise::Secrets => "secrets",
             Promise::Durable => "durable",
             Promise::Derived => "derived",
+            Promise::Quorum => "quorum",
         }
     }
 
@@ -211,6 +216,7 @@ impl Promise {
             Promise::Secrets => secrets::check(case),
             Promise::Durable => durable::check(case),
             Promise::Derived => derived::check(case),
+            Promise::Quorum => quorum::check(case),
         }
     }
 }

@@ -33,7 +33,8 @@ pub(crate) fn start(station: &Station) -> Arc<Gossip> {
 
 /// The protocol that nodes announce. Only batches and changes of the leader need it.
 pub(crate) fn protocol(profile: Profile) -> Option<u16> {
-    (profile == Profile::Management || profile.is_worldwide()).then(|| Protocols::ALL.newest())
+    let needs_it = matches!(profile, Profile::Management | Profile::Replacements);
+    (needs_it || profile.is_worldwide()).then(|| Protocols::ALL.newest())
 }
 
 /// The simulated network for chitchat.

@@ -254,7 +254,8 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     stage.setting.clock.spawn(Owner::WORLD, heal(stage.clone(), last, until));
     operators::work(stage.clone(), work, until).await;
     stage.setting.clock.sleep(stage.setting.scenario.rest).await;
-    if stage.setting.scenario.profile.is_worldwide() {
+    let profile = stage.setting.scenario.profile;
+    if profile.is_worldwide() || profile == Profile::Replacements {
         (0..nodes).for_each(|node| stage.check_secret(node));
     }
     let last = samples(&stage);

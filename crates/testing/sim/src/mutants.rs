@@ -176,6 +176,10 @@ mutants! {
     NoSync: "no-sync", "R32", Durable, L1, HandOvers;
     /// A new process serves nothing before it has heard of a quorum.
     NeedsQuorum: "needs-quorum", "R32", Alive, L1, HandOvers;
+    /// A node can go as soon as it is drained.
+    KeptVote: "kept-vote", "", Quorum, L1, Replacements;
+    /// A node takes the log only from the parents in its roster, and from its seed.
+    OnlyParents: "only-parents", "", Heals, L1, Replacements;
 }
 
 /// The description of a mutant.

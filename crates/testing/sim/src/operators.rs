@@ -158,6 +158,17 @@ async fn settle(stage: &Arc<Stage>, node: usize, command: Command) {
     }
 }
 
+/// Sends a command through `node`, and returns whether it is in the log by the time `until`.
+pub(crate) async fn commit(
+    stage: &Arc<Stage>,
+    node: usize,
+    command: Command,
+    until: Duration,
+) -> bool {
+    let committed = std::pin::pin!(settle(stage, node, command));
+    matches!(select(committed, stage.setting.clock.sleep_until(until)).await, Either::Left(_))
+}
+
 /// The answer to a purge.
 #[derive(Clone)]
 pub(crate) struct Answered(Arc<Mutex<Option<Duration>>>);

@@ -147,6 +147,7 @@ impl Scenario {
             | Profile::Orders
             | Profile::Writes
             | Profile::Damage
+            | Profile::Replacements
             | Profile::Addresses
             | Profile::Management
             | Profile::Rollouts
@@ -159,6 +160,9 @@ impl Scenario {
         let members = match level {
             Level::L0 => tree(regions, profile, dice),
             Level::L1 if profile == Profile::HandOvers => pair(dice),
+            Level::L1 if profile == Profile::Replacements => {
+                equals(dice.within(4..=7), regions, dice)
+            }
             Level::L1 => members(regions, dice),
         };
         let lease_ms = match level {
@@ -175,6 +179,7 @@ impl Scenario {
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
+            (Level::L1, Profile::Replacements) => (135, 25),
             (Level::L1, Profile::Distance) => (50, 25),
             (Level::L1, Profile::HandOvers) => (100, 25),
             (Level::L1, Profile::Management) => (20, 20),
@@ -317,6 +322,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Moves
         | Profile::Writes
         | Profile::Damage
+        | Profile::Replacements
         | Profile::Addresses
         | Profile::Management
         | Profile::StaleIfError
@@ -341,27 +347,30 @@ fn pair(dice: &mut Dice) -> Vec<Member> {
     kinds.map(|(at, (kind, tiers))| member(at, REGIONS[at], kind, tiers, dice)).collect()
 }
 
+/// So many nodes, each with all tiers.
+fn equals(nodes: usize, regions: usize, dice: &mut Dice) -> Vec<Member> {
+    (0..nodes).map(|at| member(at, REGIONS[at % regions], "node", Tiers::ALL, dice)).collect()
+}
+
 /// In half of all meshes, all nodes have every tier; in the others, each tier has its own nodes.
 fn members(regions: usize, dice: &mut Dice) -> Vec<Member> {
     let layered = Tiers::only(Tier::Edge);
     let mut kinds: Vec<(usize, &str, Tiers)> = Vec::new();
     if dice.chance(50) {
-        let nodes = dice.within(VOTERS..=6);
-        kinds.extend((0..nodes).map(|at| (at % regions, "node", Tiers::ALL)));
-    } else {
-        for region in 0..regions {
-            let inner = match dice.chance(50) {
-                true => [Tiers::only(Tier::Regional), Tiers::only(Tier::Shield)],
-                false => [Tiers::only(Tier::Regional).and(Tier::Shield); 2],
-            };
-            kinds.extend(inner.map(|tiers| (region, "inner", tiers)));
-        }
-        if regions == 1 {
-            kinds.push((0, "inner", Tiers::only(Tier::Regional).and(Tier::Shield)));
-        }
-        for region in 0..regions {
-            kinds.extend((0..dice.within(1..=3)).map(|_| (region, "edge", layered)));
-        }
+        return equals(dice.within(VOTERS..=6), regions, dice);
+    }
+    for region in 0..regions {
+        let inner = match dice.chance(50) {
+            true => [Tiers::only(Tier::Regional), Tiers::only(Tier::Shield)],
+            false => [Tiers::only(Tier::Regional).and(Tier::Shield); 2],
+        };
+        kinds.extend(inner.map(|tiers| (region, "inner", tiers)));
+    }
+    if regions == 1 {
+        kinds.push((0, "inner", Tiers::only(Tier::Regional).and(Tier::Shield)));
+    }
+    for region in 0..regions {
+        kinds.extend((0..dice.within(1..=3)).map(|_| (region, "edge", layered)));
     }
     let mut members = Vec::new();
     for (number, (region, kind, tiers)) in kinds.into_iter().enumerate() {

@@ -26,7 +26,7 @@ pub struct Situation {
 
 impl Situation {
     /// All situations.
-    pub const ALL: [Situation; 8] = [
+    pub const ALL: [Situation; 10] = [
         situation("head-of-other-version", Level::L0, Profile::Correlated, |case| {
             case.records.heads_of_other_versions > 0
         }),
@@ -37,6 +37,12 @@ impl Situation {
         situation("forgotten-process-l0", Level::L0, Profile::Recovery, forgotten_process),
         situation("forgotten-process-l1", Level::L1, Profile::Recovery, forgotten_process),
         situation("nodes-replaced", Level::L0, Profile::Moves, |case| case.records.moves >= 5),
+        situation("nodes-retired", Level::L1, Profile::Replacements, |case| {
+            case.records.voters.retired >= 6
+        }),
+        situation("roster-outlived", Level::L1, Profile::Replacements, |case| {
+            case.records.voters.strangers > 0
+        }),
     ];
 }
 

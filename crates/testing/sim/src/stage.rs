@@ -8,6 +8,7 @@ mod disks;
 mod farewells;
 mod losses;
 mod rejoining;
+mod retirement;
 mod secret;
 mod sweep;
 mod under;
@@ -306,7 +307,10 @@ impl Stage {
             cache: dress.cache(cache.clone()),
         };
         let follow = Follow::new((member.name.clone(), member.instance), ports, replica.clone());
-        follow.add_seed(setting.name(0).clone());
+        // The first machine is replaced like any other, so its name is no seed for good.
+        if scenario.profile != Profile::Replacements || replica.state().mesh().is_none() {
+            follow.add_seed(setting.name(0).clone());
+        }
         follow.set_purge_quota(crate::sites::quota());
         let kept = match scenario.caches {
             Caches::Warm => self.disks[node].cache.clone(),

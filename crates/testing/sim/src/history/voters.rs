@@ -16,6 +16,12 @@ pub(crate) struct Voters {
     pub(crate) healthy: Vec<Healthy>,
     /// Nodes whose secret had time to move: after an undisturbed hand-over, and at the end.
     pub(crate) secrets: Vec<SecretHolder>,
+    /// When a node that could go was stopped, and the mesh then failed to delete it.
+    pub(crate) lost_quorums: Vec<(Duration, usize)>,
+    /// The nodes that were retired and deleted.
+    pub(crate) retired: usize,
+    /// The nodes that have returned when no machine of their roster was left.
+    pub(crate) strangers: usize,
 }
 
 /// One check of a node without faults.

@@ -25,6 +25,8 @@ pub(super) async fn take(listener: Listener, caller: NodeName, call: Call, line:
         Call::Ask => ask(&listener, line).await.unwrap_or_default(),
         Call::Limits => limits(&listener, line).await.unwrap_or_default(),
         Call::Submit => submission(&listener, line).await.unwrap_or_default(),
+        // As in the program: two new nodes would follow each other, and try no other seed.
+        Call::Follow if listener.follow.replica.state().mesh().is_none() => {}
         Call::Follow => {
             let mut channel = line.into_channel();
             if listener.mutant == Some(Mutant::ForgetTheDead) {

@@ -108,6 +108,15 @@ impl Network {
         }
     }
 
+    /// Whether the receiver of `way` has the sender in its roster, or has no roster yet.
+    fn admits(&self, way: Way) -> bool {
+        let Member { name, instance, .. } = self.member(way.from);
+        self.listener(way.to).is_some_and(|receiver| {
+            let state = receiver.follow.replica.state();
+            state.mesh().is_none() || state.member(&name).is_some_and(|it| it.instance == instance)
+        })
+    }
+
     /// Sends a Raft message that is meant for the instance `to`, and returns the answer.
     pub(crate) async fn raft(
         self: std::sync::Arc<Self>,
@@ -118,6 +127,9 @@ impl Network {
         let Line { out, mut back } = self.dial(way, Call::Raft(self.instance(way.from))).await?;
         let mutant = self.lock().listeners.get(&way.to).and_then(|listener| listener.mutant);
         if self.instance(way.to) != to && mutant != Some(Mutant::RaftByName) {
+            return Err(Unreached::Refused);
+        }
+        if self.setting.scenario.profile == Profile::Replacements && !self.admits(way) {
             return Err(Unreached::Refused);
         }
         let is_lost = self.setting.history.write().lost_logs.contains(&to);

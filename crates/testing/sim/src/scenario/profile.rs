@@ -55,6 +55,8 @@ pub enum Profile {
     Distance,
     /// Directed: two such nodes stop and crash during hand-overs and after changes of a site.
     HandOvers,
+    /// Directed: an operator retires, stops, deletes and adds machines, and others are off meanwhile.
+    Replacements,
 }
 
 impl Profile {
@@ -62,7 +64,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 18] = [
+    pub const DIRECTED: [Profile; 19] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -81,6 +83,7 @@ impl Profile {
         Profile::Deploys,
         Profile::Distance,
         Profile::HandOvers,
+        Profile::Replacements,
     ];
 
     /// Every profile that the command line accepts: those with random faults, then the directed.
@@ -109,15 +112,17 @@ impl Profile {
             | Profile::Rollouts
             | Profile::StaleIfError
             | Profile::Deploys => Some(Level::L0),
-            Profile::Damage | Profile::Addresses | Profile::Distance | Profile::HandOvers => {
-                Some(Level::L1)
-            }
+            Profile::Damage
+            | Profile::Addresses
+            | Profile::Distance
+            | Profile::HandOvers
+            | Profile::Replacements => Some(Level::L1),
         }
     }
 
     /// Whether nodes come back as other instances or at other addresses.
     pub(crate) const fn changes_members(self) -> bool {
-        matches!(self, Profile::Damage | Profile::Addresses)
+        matches!(self, Profile::Damage | Profile::Addresses | Profile::Replacements)
     }
 
     /// Whether it needs the real Raft group and gossip.
@@ -160,6 +165,7 @@ impl Profile {
             Profile::Deploys => "deploys",
             Profile::Distance => "distance",
             Profile::HandOvers => "hand-overs",
+            Profile::Replacements => "replacements",
         }
     }
 }

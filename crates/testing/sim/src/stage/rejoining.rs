@@ -15,6 +15,7 @@ use crate::dice::Dice;
 use crate::mutants::Mutant;
 use crate::network::Way;
 use crate::raft::{self, Station};
+use crate::scenario::Profile;
 
 /// The pause between two attempts to join, or to reach the seed.
 const RETRY: Duration = Duration::from_millis(500);
@@ -38,6 +39,13 @@ impl Stage {
         self.network.change(node, |member| member.address.set_port(member.address.port() + 100));
         let address = self.network.address(node);
         self.setting.note(format_args!("{} moves to {address}", self.setting.name(node)));
+    }
+
+    /// Replaces the machine of `node` by an empty one, which does not run yet.
+    pub(crate) fn replace_machine(&self, node: usize, dice: &mut Dice) {
+        self.lose(node);
+        self.has_secret[node].store(false, Ordering::Relaxed);
+        self.network.change(node, |member| member.instance = Instance(dice.roll()));
     }
 
     /// Opens the log of a new process. If the log is lost, the node gives it up and continues as a
@@ -76,13 +84,16 @@ pub(super) async fn stay_listed(station: Station, follow: Arc<Follow>) {
     if replica.state().mesh().is_none() {
         setting.scenario.members.iter().for_each(|other| follow.add_seed(other.name.clone()));
     }
+    let mut has_joined = false;
     loop {
         if node != 0 && follow.valid_until().is_none_or(|until| until < follow.host.now()) {
             network.introduce(Way { from: node, to: 0 });
         }
         let listed = replica.state().member(&me.name).cloned();
-        if let Some(listed) = listed.filter(|listed| *listed != me) {
-            let replaces = Some(listed.instance).filter(|listed| *listed != me.instance);
+        has_joined |= follow.is_caught_up() && listed.as_ref() == Some(&me);
+        let is_new = setting.scenario.profile == Profile::Replacements && !has_joined;
+        if listed.as_ref().map_or(is_new, |listed| *listed != me) {
+            let replaces = listed.map(|it| it.instance).filter(|listed| *listed != me.instance);
             let (id, join) =
                 (CommandId(follow.host.dice()), Command::Join { member: me.clone(), replaces });
             drop(follow::submit(&follow, id, join, Level::Committed, JOIN_TIMEOUT).await);
