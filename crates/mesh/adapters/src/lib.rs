@@ -6,6 +6,7 @@
 mod ledger;
 mod cache_port;
 mod raft;
+mod node;
 mod voters;
 pub mod secrets;
 mod hand_over;
@@ -18,6 +19,7 @@ mod upkeep;
 pub use cache_port::CachePort;
 pub use hand_over::hand_over;
 pub use ledger::Ledger;
+pub use node::{Node, Retirements};
 pub use raft::{Applied, RaftGroup};
-pub use retirement::{Retirements, release_vote};
-pub use upkeep::{Node, upkeep};
+pub use retirement::release_vote;
+pub use upkeep::upkeep;

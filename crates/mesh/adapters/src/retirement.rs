@@ -3,13 +3,10 @@
 //! The log only says that a node is drained. That it retires, the command tells the voters again and
 //! again until the vote has moved. From then on the log is enough: a drained node gets no vote.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use consensus::autopilot::Service;
-use control::State;
-use model::{LogPosition, NodeName};
+use model::NodeName;
 use wire::members::VoteStatus;
 
 use crate::Node;
@@ -17,10 +14,6 @@ use crate::secrets::VoterSecret;
 
 /// How long a quorum may take to confirm that this node leads.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The nodes that retire, each with the position of its drain. `undrain` ends a retirement.
-#[derive(Default)]
-pub struct Retirements(Mutex<BTreeMap<NodeName, LogPosition>>);
 
 /// Notes that the node `name` retires, and says how far that has got.
 pub async fn release_vote(
@@ -38,25 +31,5 @@ pub async fn release_vote(
     VoteStatus {
         is_released: leads.then_some(is_released),
         is_needed: group.role().voter || secrets.iter().any(|secret| secret.version().is_some()),
-    }
-}
-
-impl Retirements {
-    pub(crate) fn service_of(&self, state: &State, name: &NodeName) -> Service {
-        match state.draining_since(name) {
-            None => Service::Active,
-            Some(since) if self.lock().get(name) == Some(&since) => Service::Retiring,
-            Some(_) => Service::Drained,
-        }
-    }
-
-    fn note(&self, state: &State, name: &NodeName) {
-        let mut all = self.lock();
-        all.retain(|name, since| state.draining_since(name) == Some(*since));
-        all.extend(state.draining_since(name).map(|since| (name.clone(), since)));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeName, LogPosition>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -3,39 +3,20 @@
 //! It follows the log, adjusts the set of voters while it leads, tracks which nodes are alive, and
 //! publishes facts about itself by gossip.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use consensus::Group;
 use consensus::autopilot::Rules;
-use follow::Follow;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use membership::{Gossip, Neighbours};
 use wire::gossip::Facts;
 
-use crate::{Retirements, flushes, outdated, succession, voters};
+use crate::{Node, flushes, outdated, succession, voters};
 
 /// How often facts about this node are published.
 const PUBLISH: Duration = Duration::from_millis(250);
 /// Counters are published only every so many rounds, since every changed fact is sent to the whole
 /// mesh.
 const COUNTS_EVERY: u32 = 4;
-
-/// The parts of a node that its upkeep needs.
-#[derive(Clone)]
-pub struct Node {
-    /// Its Raft group.
-    pub group: Group,
-    /// Its gossip.
-    pub gossip: Arc<Gossip>,
-    /// The members, and which of them are alive.
-    pub neighbours: Arc<Neighbours>,
-    /// Its state for the steps of a command.
-    pub follow: Arc<Follow>,
-    /// The nodes that it knows to retire.
-    pub retirements: Arc<Retirements>,
-}
 
 /// The background tasks of `node`. `count` adds its counters to the published facts.
 pub fn upkeep(

@@ -5,6 +5,8 @@
 //! After changing to a better parent, the node acknowledges to the former one until its lease comes
 //! from the new parent. Then it releases the former one (R12).
 
+mod catch_up;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -20,12 +22,12 @@ use crate::apply::ApplyError;
 use crate::early_purge::Origin;
 use crate::ports::{Channel, Disconnected};
 use crate::run_while::run_while;
-use crate::{Follow, catch_up, early_purge, parents, persist};
+use crate::{Follow, early_purge, parents, persist};
 
 /// A parent that has sent nothing for this long is given up.
-pub(crate) const SILENCE: Duration = Duration::from_millis(1_750);
+const SILENCE: Duration = Duration::from_millis(1_750);
 /// The same while it is known to have more: a large frame may be on its way.
-pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between two tries when no parent is available.
 const RETRY: Duration = Duration::from_millis(100);
 /// How often the choice of parent is checked while following one.
@@ -173,7 +175,7 @@ async fn take_one(
 }
 
 /// Notes the epoch of `down`, and refuses one that has ended.
-pub(crate) fn check_epoch(node: &Follow, down: &Down) -> Result<(), ApplyError> {
+fn check_epoch(node: &Follow, down: &Down) -> Result<(), ApplyError> {
     let Some(position) = spoken_of(down) else { return Ok(()) };
     node.hear_of(position);
     let given = position.epoch();

@@ -28,7 +28,6 @@ mod gather;
 mod early_purge;
 mod spread;
 mod child;
-mod catch_up;
 mod parents;
 mod decoded;
 mod persist;

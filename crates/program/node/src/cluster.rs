@@ -2,7 +2,7 @@
 
 pub(crate) mod foundation;
 pub(crate) mod seeds;
-pub(crate) mod own_address;
+mod first_address;
 pub(crate) mod clock;
 pub(crate) mod observations;
 pub(crate) mod join;

@@ -144,7 +144,7 @@ pub struct Config {
 impl Config {
     /// The address of the machine, if the node would advertise that, and it is private.
     pub fn private_address(&self) -> Option<SocketAddr> {
-        let local = crate::cluster::own_address::local(self.listen);
+        let local = crate::system::own_address::local(self.listen);
         let is_private = !flow::is_public(local.ip()) && !local.ip().is_loopback();
         (self.advertise.is_none() && is_private).then_some(local)
     }

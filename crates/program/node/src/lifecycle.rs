@@ -7,4 +7,3 @@ pub(crate) mod control;
 pub(crate) mod reload;
 pub mod restart;
 pub(crate) mod stopping;
-pub(crate) mod peer_drain;

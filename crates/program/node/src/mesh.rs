@@ -13,6 +13,7 @@ pub(crate) mod observation;
 pub(crate) mod raft;
 pub(crate) mod nodes;
 pub(crate) mod relay;
+pub(crate) mod peer_drain;
 pub(crate) mod dispatcher;
 
 /// The frames of a stream until its END frame. A stream that stops without one ends in an error.

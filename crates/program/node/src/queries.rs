@@ -32,7 +32,7 @@ use wire::traffic::GetKeyErrors;
 use crate::cluster::clock::Skew;
 use crate::data::access_keys::AccessKeys;
 use crate::data::incidents_file::IncidentsFile;
-use crate::lifecycle::peer_drain::PeerDrain;
+use crate::mesh::peer_drain::PeerDrain;
 use crate::mesh::relay::Relay;
 use crate::pki::certify::Certifier;
 use crate::pki::expiring_files::ExpiringFiles;

@@ -12,7 +12,7 @@ use arc_swap::ArcSwapOption;
 use edge::Edge;
 use flow::Bounds;
 use follow::nodes::Nodes;
-use follow::{Follow, Ports, Replica};
+use follow::{Follow, Ports};
 use gateway::WatchedCertificate;
 use membership::{Gossip, Neighbours};
 use model::evidence::Room;
@@ -20,8 +20,8 @@ use model::{Member, RealTimeLogConfig, Tier};
 use origins::{Outbound, Reach};
 use placement::routing::Last;
 use ports::Account;
-use serve::{Fills, Flights, World};
-use storage::{Memory, Store, Surroundings};
+use serve::{Flights, World};
+use storage::Store;
 use telemetry::{Streams, Traces};
 use tokio::sync::watch;
 use wire::gossip::Delivery;
@@ -29,16 +29,16 @@ use wire::gossip::Delivery;
 use crate::cluster::clock::Skew;
 use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
-use crate::config::{CacheSettings, Config, OriginSettings};
+use crate::config::{Config, OriginSettings};
 use crate::data::access_keys::{AccessKeys, SharedKeys};
 use crate::data::incidents_file::IncidentsFile;
-use crate::lifecycle::peer_drain::PeerDrain;
 use crate::mesh::commands::Commands;
 use crate::mesh::connectors::Connectors;
 use crate::mesh::dispatcher::Parts;
 use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
 use crate::mesh::nodes::MeshNodes;
+use crate::mesh::peer_drain::PeerDrain;
 use crate::mesh::relay::Relay;
 use crate::pki::certificate_wait::CertificateWait;
 use crate::pki::certify::Certifier;
@@ -51,26 +51,13 @@ use crate::routing::Routing;
 use crate::routing::guide::{Guide, Learned};
 use crate::routing::measurements::Measurements;
 use crate::serving::authenticator::Authenticator;
+use crate::serving::cache;
 use crate::serving::canary::{Canary, Samples};
 use crate::serving::countries::Atlas;
 use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
 use crate::system::files;
 use crate::system::host::Machine;
-
-/// The part of the cache's memory for bodies that are still being fetched: one eighth.
-const FILLS_SHARE: u64 = 8;
-/// The part of the cache's memory for the store, in eighths. The store takes another eighth of that
-/// for evicted objects that are still being read. The rest is for the invalidation map, queues and
-/// the allocator's overhead.
-const STORE_EIGHTHS: u64 = 6;
-/// Bytes of objects that may wait to be written to a disk: a quarter of the cache's memory, and at
-/// least as many as arrive while the writer waits for a processor. Most of them are in the store
-/// anyway.
-const QUEUE_SHARE: u64 = 4;
-const QUEUE_BYTES_MIN: u64 = 8 * 1024 * 1024;
-/// The maximum number of shards in the memory store, each with its own lock.
-const SHARDS: usize = 16;
 
 /// The parts that answer viewers, peers and operators.
 pub(crate) struct Services {
@@ -171,7 +158,7 @@ impl Services {
         let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
         let journal =
             journal(config, &foundation.me, &metrics, &canary, origins.clone(), countries.clone())?;
-        let store = Arc::new(store(&config.cache, &foundation.replica)?);
+        let store = Arc::new(cache::store(&config.cache, &foundation.replica)?);
         let outliers = Arc::<serve::Outliers>::default();
         let world = Arc::new(World {
             name: foundation.me.name.clone(),
@@ -190,7 +177,7 @@ impl Services {
             members: neighbours.clone(),
             ledger: Arc::new(Ledger(follow.clone())),
             journal: journal.clone(),
-            fills: fills(config),
+            fills: cache::fills(config),
             standings: standings(config, foundation),
             flights: Flights::default(),
             ask_self: serve::peer::answer_self,
@@ -416,23 +403,6 @@ impl telemetry::Sink for Elsewhere {
             traces.send(account, ended);
         }
     }
-}
-
-fn fills(config: &Config) -> Fills {
-    Fills::new(config.cache.memory_bytes / FILLS_SHARE)
-        .sharing(config.fetches_per_viewer_max, config.streams_per_viewer_max)
-}
-
-fn store(cache: &CacheSettings, replica: &Arc<Replica>) -> anyhow::Result<Store> {
-    let CacheSettings { memory_bytes, disks, .. } = cache;
-    let memory = Memory::new(memory_bytes / 8 * STORE_EIGHTHS, SHARDS);
-    let replica = replica.clone();
-    let surroundings = Surroundings {
-        host: Arc::new(Machine),
-        secret: Arc::new(move || *replica.state().secret()),
-        queued_bytes_max: (memory_bytes / QUEUE_SHARE).max(QUEUE_BYTES_MIN),
-    };
-    Ok(Store::new(memory).over(disks.clone(), &surroundings)?)
 }
 
 /// The way to the origins. Through it, viewers must not reach the port for operators;

@@ -2,6 +2,7 @@
 
 pub(crate) mod authenticator;
 pub mod countries;
+pub(crate) mod cache;
 pub(crate) mod cache_shares;
 pub mod trial;
 pub(crate) mod journal;

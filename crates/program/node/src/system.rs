@@ -4,6 +4,7 @@ pub mod host;
 pub(crate) mod allocator;
 pub(crate) mod files;
 pub mod advertise;
+pub(crate) mod own_address;
 pub mod logging;
 pub(crate) mod systemd;
 pub(crate) mod exit;

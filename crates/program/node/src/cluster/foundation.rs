@@ -14,7 +14,7 @@ use model::{Instance, LogPosition, Member};
 use transport::{Credentials, Identity, Links, Local};
 use wire::hello::Mesh;
 
-use crate::cluster::observations;
+use crate::cluster::first_address;
 use crate::config::{Config, Distance};
 use crate::data::member_file::MemberFile;
 use crate::data::shelf::Shelf;
@@ -106,7 +106,7 @@ impl Foundation {
             dispatcher.clone(),
         )?;
         network.links.get_or_init(|| links.clone());
-        let own = observations::at_start(config, advertised, &links, &directory).await;
+        let own = first_address::choose(config, advertised, &links, &directory).await;
         let address = own.advertised;
         let Identity { name, region, tiers, mesh } = identity;
         let capacity = config.capacity.unwrap_or(placement::CAPACITY_ORDINARY);

@@ -3,37 +3,29 @@
 //! Many parts know the advertised address from their start, so a new one restarts the process.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use follow::{Replica, join_all};
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use membership::Gossip;
 use model::{Moment, sort};
-use offload::spawn_blocking;
 use serve::lock;
-use tokio::time::{sleep, timeout};
-use transport::{Links, PeerIdentity, Target};
+use tokio::time::sleep;
+use transport::{Links, PeerIdentity};
 use wire::observation::{OBSERVE_PROTOCOL, Observation};
 
 use crate::cluster::clock::{Reading, Skew};
 use crate::cluster::foundation::Foundation;
-use crate::cluster::own_address::{self, OwnAddress};
-use crate::cluster::seeds;
 use crate::config::Config;
 use crate::data::address_file::AddressFile;
-use crate::data::member_file::MemberFile;
 use crate::mesh::directory::Directory;
 use crate::mesh::observation;
-use crate::services::Services;
 use crate::system::exit::Restart;
 use crate::system::host::Machine;
+use crate::system::own_address::{self, OwnAddress};
 
-/// How long a new node waits for a seed to tell its address.
-const START_TIMEOUT: Duration = Duration::from_secs(4);
 /// The pause between two rounds, and that in the first seconds of a process.
 const INTERVAL: Duration = Duration::from_secs(5);
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
@@ -42,57 +34,6 @@ const ASKED_MAX: usize = 4;
 const CALLERS_MAX: usize = 16;
 /// The pause before peers call back again that see the same addresses as before.
 const CALL_BACK_INTERVAL: Duration = Duration::from_secs(60);
-
-/// Chooses the address of a process that starts, and tells `directory`. One that is `given` wins.
-pub(crate) async fn at_start(
-    config: &Config,
-    given: Option<SocketAddr>,
-    links: &Links,
-    directory: &Directory,
-) -> OwnAddress {
-    let mut file = AddressFile::read(&config.data_dir);
-    file.private.iter().for_each(|(name, address)| directory.note_private(name, Some(*address)));
-    let local = own_address::local(links.local_addr());
-    let known = file.own.filter(|it| it.local == local).unwrap_or(OwnAddress::plain(local));
-    let own = given.map_or(known, OwnAddress::plain);
-    directory.advertise(own.advertised, own.private());
-    let is_new = matches!(MemberFile::read(&config.data_dir), Ok(None));
-    if !is_new || given.is_some() || local.ip().is_loopback() {
-        return own;
-    }
-    let asked = timeout(START_TIMEOUT, ask_seeds(config, links, own)).await;
-    let Ok(Some(better)) = asked else { return own };
-    file.own = Some(better);
-    store(file, config.data_dir.clone()).await;
-    directory.advertise(better.advertised, better.private());
-    links.reconnect();
-    better
-}
-
-/// A better address, by the first seed that answers.
-async fn ask_seeds(config: &Config, links: &Links, own: OwnAddress) -> Option<OwnAddress> {
-    let ask = |seed| async move {
-        let peer = links.identify(&Target::Seed(seed)).await.ok()?;
-        let plain = observation::ask(links, &peer, None).await?;
-        match plain.sender == own.advertised.ip() {
-            true => Some(plain),
-            false => observation::ask(links, &peer, Some(own.call_back())).await,
-        }
-    };
-    let responses =
-        FuturesUnordered::from_iter(seeds::resolve(&config.seeds).await.into_iter().map(ask));
-    let first = responses.filter_map(std::future::ready).next().await?;
-    own.better(own.local, &[first])
-}
-
-/// Returns whether `file` is on the disk.
-async fn store(file: AddressFile, data_dir: PathBuf) -> bool {
-    let written = spawn_blocking(move || file.write(&data_dir)).await;
-    if let Ok(Err(error)) = &written {
-        tracing::warn!("cannot store the addresses that this node has learned: {error:#}");
-    }
-    matches!(written, Ok(Ok(())))
-}
 
 /// The task that asks peers while the node runs.
 pub(crate) struct Observer {
@@ -112,15 +53,20 @@ pub(crate) struct Observer {
 }
 
 impl Observer {
-    pub(crate) fn new(config: &Config, foundation: &Foundation, services: &Services) -> Observer {
+    pub(crate) fn new(
+        config: &Config,
+        foundation: &Foundation,
+        gossip: Arc<Gossip>,
+        skew: Arc<Mutex<Option<Skew>>>,
+    ) -> Observer {
         let advertised = foundation.me.address;
         let local = foundation.private_address.unwrap_or(advertised);
         Observer {
             links: foundation.links.clone(),
             directory: foundation.directory.clone(),
-            gossip: services.gossip.clone(),
+            gossip,
             replica: foundation.replica.clone(),
-            skew: services.clock_skew.clone(),
+            skew,
             data_dir: config.data_dir.clone(),
             file: AddressFile::read(&config.data_dir),
             own: OwnAddress { local, advertised },
@@ -148,7 +94,7 @@ impl Observer {
             self.correct_dates(&readings);
             if let Some(better) = self.better_address(senders, &peers).await {
                 let file = AddressFile { own: Some(better), ..self.file.clone() };
-                if store(file, self.data_dir.clone()).await {
+                if file.store(&self.data_dir).await {
                     tracing::warn!(
                         "other nodes reach this one at {}: restarting to advertise that address",
                         better.advertised
@@ -169,7 +115,7 @@ impl Observer {
         let private = self.directory.private_addresses();
         if private != self.file.private {
             self.file.private = private;
-            store(self.file.clone(), self.data_dir.clone()).await;
+            self.file.clone().store(&self.data_dir).await;
         }
     }
 

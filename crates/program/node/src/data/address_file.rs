@@ -5,10 +5,11 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use model::NodeName;
+use offload::spawn_blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::own_address::OwnAddress;
 use crate::data::directory;
+use crate::system::own_address::OwnAddress;
 
 const FILE: &str = "addresses.toml";
 
@@ -29,8 +30,17 @@ impl AddressFile {
         toml::from_slice(&bytes).unwrap_or_default()
     }
 
-    /// Replaces the file; it is durable on return.
-    pub(crate) fn write(&self, data_dir: &Path) -> anyhow::Result<()> {
+    /// Replaces the file, and returns whether it is on the disk.
+    pub(crate) async fn store(self, data_dir: &Path) -> bool {
+        let data_dir = data_dir.to_owned();
+        let written = spawn_blocking(move || self.write(&data_dir)).await;
+        if let Ok(Err(error)) = &written {
+            tracing::warn!("cannot store the addresses that this node has learned: {error:#}");
+        }
+        matches!(written, Ok(Ok(())))
+    }
+
+    fn write(&self, data_dir: &Path) -> anyhow::Result<()> {
         let header = "# Written by the node. To set its address, use --advertise.";
         directory::write(data_dir, FILE, &format!("{header}\n{}", toml::to_string(self)?))
     }

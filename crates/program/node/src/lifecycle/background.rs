@@ -104,7 +104,8 @@ pub(crate) fn start(
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(replica.clone()).boxed());
     route_viewers(&mut endless, config, foundation, services, doors[0]);
-    tasks.spawn(Observer::new(config, foundation, services).run().boxed());
+    let observer = Observer::new(config, foundation, gossip.clone(), services.clock_skew.clone());
+    tasks.spawn(observer.run().boxed());
 }
 
 /// Measures how far viewers are if there are any, and whether they reach other edges.

@@ -26,8 +26,8 @@ use wire::members::MEMBERS_PROTOCOL;
 use wire::query::{Query, Request};
 use wire::regions::{Locate, Location, RegionsDigest};
 
-use crate::lifecycle::peer_drain::PeerDrain;
 use crate::mesh::directory::Directory;
+use crate::mesh::peer_drain::PeerDrain;
 use crate::mesh::relay::Relay;
 use crate::mesh::{commands, exchange, observation};
 use crate::pki::certify::{Certifier, enrolment};

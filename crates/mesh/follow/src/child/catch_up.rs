@@ -11,14 +11,14 @@ use futures_util::StreamExt;
 use futures_util::future::{Either, select};
 use wire::log::{Down, Subscribe};
 
-use crate::child::{SILENCE, TRANSFER_TIMEOUT, check_epoch};
+use super::{SILENCE, TRANSFER_TIMEOUT, check_epoch};
 use crate::{Follow, persist};
 
 /// The pause between two sources.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Does so for as long as the node runs.
-pub(crate) async fn run(node: &Follow, has_parent: &AtomicBool) {
+pub(super) async fn run(node: &Follow, has_parent: &AtomicBool) {
     for turn in 0.. {
         node.host.sleep(INTERVAL).await;
         let is_lost = !has_parent.load(Ordering::Relaxed) && node.leased_state().is_none();
