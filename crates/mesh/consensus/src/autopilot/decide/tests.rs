@@ -197,7 +197,8 @@ fn the_steps_end_at_an_odd_count_spread_over_the_regions() {
         (&[1, 2, 3], "1a 2a 3a>", &[1]),
         (&[1, 2, 3], "1a> 2a> 3a 4a 5a", &[3, 4, 5]),
         (&[1, 2, 3], "1a> 2a> 3a> 4a 5a 6a", &[4, 5, 6]),
-        (&[1, 2, 3], "1a> 2a 3a! 4a", &[2]),
+        (&[1, 2, 3], "1a> 2a 3a! 4a", &[2, 3, 4]),
+        (&[1, 2, 4], "1a> 2a 3a! 4a", &[2]),
     ];
     for (voters, roster, expect) in cases {
         assert_eq!(settle(seats(voters, &[], roster)), *expect, "{roster}");
