@@ -42,7 +42,9 @@ class ScriptedOrigin(ThreadingHTTPServer):
 
     request_queue_size = 256
 
-    def __init__(self, script: Callable[[Request], Reply], port: int = 0, host: str = "127.0.0.1") -> None:
+    def __init__(
+        self, script: Callable[[Request], Reply], port: int = 0, host: str = "127.0.0.1"
+    ) -> None:
         super().__init__((host, port), Handler)
         self.script = script
         self.requests: list[Request] = []

@@ -9,7 +9,7 @@ use manage::view::{Receipt, Status};
 use model::Distribution;
 
 use crate::cluster::program::{purge, shoal, shoal_at};
-use crate::cluster::stage::{DEADLINE, Stage, cast, get, long_timeouts, name};
+use crate::cluster::stage::{DEADLINE, Stage, cast, eventually, get, long_timeouts, name};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_command_does_what_it_says_through_any_node() -> Result<()> {
@@ -140,6 +140,13 @@ async fn the_receipt_says_it_all(stage: &Stage) -> Result<()> {
 
     let committed = purge(node.admin, "/page", &["--wait=committed"]).await?;
     ensure!(committed.level >= model::Level::Committed, "{committed:?}");
+    for node in &stage.mesh.nodes {
+        eventually("the purge is applied", async || {
+            ensure!(stage.status(node).await?.log.applied_index >= committed.log_index);
+            Ok(())
+        })
+        .await?;
+    }
     get(node.http, "/page").await?;
     let all = ["purge", "--all"];
     let text = shoal_at(node.admin, &all).await?.well()?;
