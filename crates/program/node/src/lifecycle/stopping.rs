@@ -109,7 +109,8 @@ impl Servers {
     async fn stop(mut self, stop: Stop, control: &Control, services: &Services) {
         let Services { peer_drain, relay, viewer_settings, .. } = services;
         let drain = viewer_settings.borrow().limits.drain;
-        let deadline = Instant::now() + drain;
+        let began = Instant::now();
+        let deadline = began + drain;
         let will_return = stop != Stop::Close;
         tracing::info!(
             "{}",
@@ -124,7 +125,8 @@ impl Servers {
             drop(timeout(drain / 2, peer_drain.responses.present_ended()).await);
         }
         peer_drain.close_connections(relay, will_return, deadline).await;
-        let left = deadline.duration_since(Instant::now()).max(VIEWERS_DRAIN_MIN).min(drain);
+        let spent = Duration::from_secs(began.elapsed().as_secs());
+        let left = drain.saturating_sub(spent).max(VIEWERS_DRAIN_MIN).min(drain);
         viewer_settings.send_modify(|settings| settings.limits.drain = left);
         if will_return {
             self.connections.hand_over();
