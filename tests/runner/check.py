@@ -230,7 +230,7 @@ def all_goes_on_with_the_suites_that_have_not_passed(checkout):
     everything = FIRST_TIER | {"sim_unit", "curl"}
     expect(checkout.run("--all", "--again"), everything)
     expect(checkout.run("--all", SHOAL_KILLS="1"), everything)
-    expect(checkout.run("--all"), everything)
+    expect(checkout.run("--all"), set())
     checkout.append("guide.md")
     expect(checkout.run("--all"), everything)
 
