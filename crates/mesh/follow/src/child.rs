@@ -93,9 +93,7 @@ fn candidates(node: &Follow) -> Vec<NodeName> {
 }
 
 async fn follow_one(node: &Follow, parent: &NodeName, has_parent: &AtomicBool) -> Parted {
-    let applied = node.replica.applied();
-    let subscribe = Subscribe { applied, incarnation: node.incarnation };
-    let opening = node.peers.follow(parent, subscribe);
+    let opening = node.peers.follow(parent, subscription(node));
     let channel = match select(opening, node.host.sleep(SILENCE)).await {
         Either::Left((Ok(channel), _)) => channel,
         Either::Left((Err(_), _)) | Either::Right(_) => return Parted::Lost,
@@ -131,17 +129,24 @@ async fn reconsider(node: &Follow, parent: &NodeName) {
 async fn take(node: &Follow, parent: &NodeName, incoming: &mut Incoming) {
     let mut snapshot: Vec<u8> = Vec::new();
     let mut timeout = SILENCE;
-    loop {
-        let frame = match select(incoming.next(), node.host.sleep(timeout)).await {
-            Either::Left((Some(Ok(frame)), _)) => frame,
-            Either::Left((Some(Err(_)) | None, _)) | Either::Right(_) => return,
-        };
-        let Ok(down) = Down::decode(&frame) else { return };
+    while let Some(down) = next_message(node, incoming, timeout).await {
         let head = spoken_of(&down);
         if take_one(node, parent, down, &mut snapshot).await.is_err() {
             return;
         }
         timeout = if head > Some(node.replica.applied()) { TRANSFER_TIMEOUT } else { SILENCE };
+    }
+}
+
+fn subscription(node: &Follow) -> Subscribe {
+    Subscribe { applied: node.replica.applied(), incarnation: node.incarnation }
+}
+
+/// None if the stream ends, is silent for `timeout`, or has a frame that cannot be decoded.
+async fn next_message(node: &Follow, incoming: &mut Incoming, timeout: Duration) -> Option<Down> {
+    match select(incoming.next(), node.host.sleep(timeout)).await {
+        Either::Left((frame, _)) => Down::decode(&frame?.ok()?).ok(),
+        Either::Right(_) => None,
     }
 }
 

@@ -53,10 +53,16 @@ pub struct Status {
 
 impl Status {
     /// The warning for a mesh in which only `voter` votes.
-    pub fn single_voter_warning(voter: &str) -> String {
+    fn single_voter_warning(voter: &str) -> String {
         format!(
             "if {voter} fails, {WITHOUT_QUORUM}. With three regionals or shields, any one may fail"
         )
+    }
+
+    /// The note for a command after which `able` nodes may vote, if that leaves only the leader.
+    pub fn single_voter_note(&self, able: usize) -> Option<String> {
+        let voter = self.leader.as_ref().filter(|_| able < 3)?;
+        Some(format!("Only one node will vote: {}", Status::single_voter_warning(voter)))
     }
 
     /// The value of `quorum_warning` for a mesh of `nodes`.

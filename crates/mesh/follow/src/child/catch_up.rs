@@ -7,11 +7,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures_util::StreamExt;
 use futures_util::future::{Either, select};
-use wire::log::{Down, Subscribe};
+use wire::log::Down;
 
-use super::{SILENCE, TRANSFER_TIMEOUT, check_epoch};
+use super::{SILENCE, TRANSFER_TIMEOUT, check_epoch, next_message, subscription};
 use crate::{Follow, persist};
 
 /// The pause between two sources.
@@ -31,8 +30,7 @@ pub(super) async fn run(node: &Follow, has_parent: &AtomicBool) {
 
 /// Returns when the source has no more, or fails.
 async fn take_from_one(node: &Follow, turn: usize) -> Option<()> {
-    let subscribe = Subscribe { applied: node.replica.applied(), incarnation: node.incarnation };
-    let opening = node.peers.follow_connected(turn, subscribe);
+    let opening = node.peers.follow_connected(turn, subscription(node));
     let Either::Left((channel, _)) = select(opening, node.host.sleep(SILENCE)).await else {
         return None;
     };
@@ -40,9 +38,7 @@ async fn take_from_one(node: &Follow, turn: usize) -> Option<()> {
     let mut snapshot = Vec::new();
     let mut timeout = SILENCE;
     loop {
-        let next = select(channel.incoming.next(), node.host.sleep(timeout)).await;
-        let Either::Left((frame, _)) = next else { return None };
-        let down = Down::decode(&frame?.ok()?).ok()?;
+        let down = next_message(node, &mut channel.incoming, timeout).await?;
         check_epoch(node, &down).ok()?;
         timeout = match down {
             Down::Beat(head) if head <= node.replica.applied() => return Some(()),

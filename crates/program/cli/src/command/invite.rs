@@ -98,9 +98,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 fn single_voter(status: &Status, invite: &Invite, tiers: Option<Tiers>) -> Option<String> {
     let others = status.nodes.iter().filter(|node| node.name != invite.name.as_str());
     let able = others.filter(|node| node.tiers != ["edge"]).count();
-    let able = able + usize::from(tiers.is_none_or(Tiers::may_vote));
-    let voter = status.leader.as_ref().filter(|_| able < 3)?;
-    Some(format!("Only one node will vote: {}", Status::single_voter_warning(voter)))
+    status.single_voter_note(able + usize::from(tiers.is_none_or(Tiers::may_vote)))
 }
 
 /// Says so if a site's origin is an address that means another machine on every node.

@@ -51,9 +51,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         && !globals.json
     {
         let able = status.nodes.iter().filter(|it| !it.draining && it.tiers != ["edge"]).count();
-        let voter = status.leader.filter(|_| able < 3);
-        let warning = voter.map(|it| Status::single_voter_warning(&it));
-        warning.iter().for_each(|it| output::note(format!("Only one node will vote: {it}")));
+        status.single_voter_note(able).into_iter().for_each(output::note);
     }
     globals.show(&done, || {
         let copied = count(done.copied, "cache entry", "cache entries");

@@ -32,7 +32,7 @@ pub(crate) async fn choose(
     let local = own_address::local(links.local_addr());
     let known = file.own.filter(|it| it.local == local).unwrap_or(OwnAddress::plain(local));
     let own = given.map_or(known, OwnAddress::plain);
-    directory.advertise(own.advertised, own.private());
+    directory.advertise(own);
     let is_new = matches!(MemberFile::read(&config.data_dir), Ok(None));
     if !is_new || given.is_some() || local.ip().is_loopback() {
         return own;
@@ -41,7 +41,7 @@ pub(crate) async fn choose(
     let Ok(Some(better)) = asked else { return own };
     file.own = Some(better);
     file.store(&config.data_dir).await;
-    directory.advertise(better.advertised, better.private());
+    directory.advertise(better);
     links.reconnect();
     better
 }

@@ -14,14 +14,15 @@ use tokio::sync::SetOnce;
 use transport::{PeerIdentity, Refused};
 use wire::introduction::{Introduction, LogSummary};
 
+use crate::system::own_address::OwnAddress;
+
 /// Finds addresses by name, and knows the certificates that were seen.
 pub(crate) struct Directory {
     replica: Arc<Replica>,
     heard: Mutex<BTreeMap<NodeName, Heard>>,
     addresses: RwLock<Addresses>,
     neighbours: OnceLock<Arc<Neighbours>>,
-    /// The address that it advertises, and its private one.
-    own_address: Mutex<Option<(SocketAddr, Option<SocketAddr>)>>,
+    own_address: Mutex<Option<OwnAddress>>,
     /// The private addresses of peers behind a NAT.
     private: Mutex<BTreeMap<NodeName, SocketAddr>>,
     /// A member of a mesh that connected while this node had no log.
@@ -54,9 +55,9 @@ impl Directory {
         }
     }
 
-    /// From now on, peers are told that this node is reached at `address`, and maybe at `private`.
-    pub(crate) fn advertise(&self, address: SocketAddr, private: Option<SocketAddr>) {
-        *lock(&self.own_address) = Some((address, private));
+    /// From now on, peers are told that this node is reached at `own`.
+    pub(crate) fn advertise(&self, own: OwnAddress) {
+        *lock(&self.own_address) = Some(own);
     }
 
     /// Records the private address of the node `name`, or that it has none.
@@ -158,8 +159,8 @@ impl transport::Directory for Directory {
     }
 
     fn introduction(&self) -> Option<Introduction> {
-        let (address, private) = (*lock(&self.own_address))?;
-        Some(Introduction { address, log: self.log(), private })
+        let own = (*lock(&self.own_address))?;
+        Some(Introduction { address: own.advertised, log: self.log(), private: own.private() })
     }
 
     fn private_address(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr)> {
