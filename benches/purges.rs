@@ -7,7 +7,7 @@
 
 use std::cell::Cell;
 
-use control::{Epochs, Names, Standing};
+use control::{Epochs, Names, PurgeStatus};
 use divan::{AllocProfiler, Bencher, black_box};
 use model::limits::URL_BYTES_MAX;
 use model::{Attributes, Effect, Host, LogPosition, Path, Scope, Secret, Tag, Tags};
@@ -66,9 +66,9 @@ fn purge_one_more(bencher: Bencher<'_, '_>, size: u64) {
     });
 }
 
-fn look_up(epochs: &Epochs, copies: &[Attributes], turn: &Cell<usize>, tags: &Tags) -> Standing {
+fn look_up(epochs: &Epochs, copies: &[Attributes], turn: &Cell<usize>, tags: &Tags) -> PurgeStatus {
     turn.set((turn.get() + 1) % copies.len());
-    epochs.standing(&Names::of(&SECRET, &copies[turn.get()], tags), at(0))
+    epochs.purge_status(&Names::of(&SECRET, &copies[turn.get()], tags), at(0))
 }
 
 /// As many purges of URLs, and one of a tag that no copy has.

@@ -30,8 +30,8 @@ PATTERNS = {
     "key, look-up, gate": r"policy::(key|(ignored_)?cookies)|edge::decision::Lookup::of"
     r"|serve::cache::(lookup|gate)|serve::world::(marks|flights)",
     "unknown headers": r"policy::behalf|serve::origin::behalf",
-    "fill, store": r"serve::(fill|fetch|derived|cache::keep|world::fills)|ports::entry",
-    "origin choice, shares": r"serve::(origin|shares|quota|race|route|world::standing)",
+    "fill, store": r"serve::(fill|buffer|derived|cache::keep|world::fills)|ports::entry",
+    "origin choice, shares": r"serve::(origin|shares|quota|race|route|world::health)",
     "origin client": r"origins::(http1|http2|connection|message|replay)",
     "pool": r"origins::",
     "response head": r"serve::respond|edge::(response|snapshot)",

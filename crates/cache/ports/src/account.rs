@@ -290,7 +290,7 @@ impl Account {
 
     /// Notes the requested URL.
     pub fn note(&mut self, resolved: &Resolved) {
-        let attributes: &Attributes = &resolved.asked;
+        let attributes: &Attributes = &resolved.requested_url;
         self.target = Some(resolved.target());
         self.distribution = Some(attributes.distribution.clone());
         self.host = Some(attributes.host.clone());
@@ -301,7 +301,7 @@ impl Account {
     #[inline]
     pub fn note_path(&mut self, resolved: &Resolved) {
         let tokens = resolved.distribution.rules.token_parameters().iter();
-        let path = resolved.asked.path.clone();
+        let path = resolved.requested_url.path.clone();
         self.path = Some(tokens.fold(path, |path, name| path.without_parameter(name)));
     }
 

@@ -21,9 +21,9 @@ pub struct Resolved {
     /// The distribution it belongs to.
     pub distribution: Arc<Distribution>,
     /// The requested URL in canonical form. Purges match it.
-    pub asked: Arc<Attributes>,
+    pub requested_url: Arc<Attributes>,
     /// The URL under which the response is stored. Purges match it too.
-    pub kept: Arc<Attributes>,
+    pub stored_url: Arc<Attributes>,
     /// The URLs that the request had before it was rewritten, the viewer's first. Purges match
     /// these too.
     earlier: Option<Arc<Vec<Arc<Attributes>>>>,
@@ -34,21 +34,22 @@ pub struct Resolved {
 }
 
 impl Resolved {
-    /// Finds the behavior and the stored URL for `asked`.
-    pub fn of(distribution: Arc<Distribution>, asked: Arc<Attributes>) -> Resolved {
-        let place = policy::place(&distribution, &policy::resource(&distribution, &asked.path));
-        Resolved::in_place(distribution, asked, place)
+    /// Finds the behavior and the stored URL for `requested_url`.
+    pub fn of(distribution: Arc<Distribution>, requested_url: Arc<Attributes>) -> Resolved {
+        let place =
+            policy::place(&distribution, &policy::resource(&distribution, &requested_url.path));
+        Resolved::in_place(distribution, requested_url, place)
     }
 
     /// The same with the behavior and the origin of `detour`, if they exist.
     pub fn by(
         distribution: Arc<Distribution>,
-        asked: Arc<Attributes>,
+        requested_url: Arc<Attributes>,
         detour: Detour,
     ) -> Result<Resolved, Flaw> {
         let missing = || Flaw::Invalid("the behavior".into());
         let place = detour.place(&distribution).ok_or_else(missing)?;
-        let plain = Resolved::of(distribution.clone(), asked.clone());
+        let plain = Resolved::of(distribution.clone(), requested_url.clone());
         if plain.place == place && detour.origin.is_none() {
             return Ok(plain);
         }
@@ -56,7 +57,7 @@ impl Resolved {
             Some(origin) => with_origin::get(&distribution, place, origin)?,
             None => distribution,
         };
-        let resolved = Resolved::in_place(distribution, asked, place);
+        let resolved = Resolved::in_place(distribution, requested_url, place);
         Ok(Resolved { detour: Some(Arc::new(detour)), ..resolved })
     }
 
@@ -66,33 +67,34 @@ impl Resolved {
             return Ok(self.clone());
         }
         let detour = Detour::along(self.behavior(), Some(ChosenOrigin::called(id)));
-        let resolved = Resolved::by(self.distribution.clone(), self.asked.clone(), detour)?;
+        let resolved = Resolved::by(self.distribution.clone(), self.requested_url.clone(), detour)?;
         Ok(Resolved { earlier: self.earlier.clone(), ..resolved })
     }
 
     fn in_place(
         distribution: Arc<Distribution>,
-        asked: Arc<Attributes>,
+        requested_url: Arc<Attributes>,
         place: Option<usize>,
     ) -> Resolved {
-        let resource = policy::resource(&distribution, &asked.path);
+        let resource = policy::resource(&distribution, &requested_url.path);
         let behavior = distribution.behavior_at(place);
         let path = policy::kept_path(&behavior.cache_policy, &resource).unwrap_or(resource);
-        let kept = match distribution.shared_host(behavior) {
+        let stored_url = match distribution.shared_host(behavior) {
             Some(host) => {
-                Arc::new(Attributes { host: host.clone(), path, ..asked.as_ref().clone() })
+                Arc::new(Attributes { host: host.clone(), path, ..requested_url.as_ref().clone() })
             }
-            None if path == asked.path => asked.clone(),
-            None => Arc::new(Attributes { path, ..asked.as_ref().clone() }),
+            None if path == requested_url.path => requested_url.clone(),
+            None => Arc::new(Attributes { path, ..requested_url.as_ref().clone() }),
         };
-        Resolved { distribution, asked, kept, earlier: None, place, detour: None }
+        Resolved { distribution, requested_url, stored_url, earlier: None, place, detour: None }
     }
 
     /// The same as what a request for `before` gets. A purge must find that URL as it would without
     /// the rewrite: also by its index file, and without the parameters that are not in the key.
     pub fn rewritten_from(self, before: &Resolved) -> Resolved {
-        let in_key = policy::kept_path(&self.behavior().cache_policy, &before.asked.path);
-        let own = [Some(before.asked.path.clone()), Some(before.kept.path.clone()), in_key];
+        let in_key = policy::kept_path(&self.behavior().cache_policy, &before.requested_url.path);
+        let own =
+            [Some(before.requested_url.path.clone()), Some(before.stored_url.path.clone()), in_key];
         let paths = before.earlier_paths().cloned().chain(own.into_iter().flatten());
         self.with_earlier(paths)
     }
@@ -101,8 +103,8 @@ impl Resolved {
     pub fn with_earlier(self, paths: impl IntoIterator<Item = Path>) -> Resolved {
         let mut earlier: Vec<Arc<Attributes>> = Vec::new();
         for path in paths {
-            if !earlier.iter().chain([&self.asked]).any(|known| known.path == path) {
-                earlier.push(Arc::new(Attributes { path, ..self.asked.as_ref().clone() }));
+            if !earlier.iter().chain([&self.requested_url]).any(|known| known.path == path) {
+                earlier.push(Arc::new(Attributes { path, ..self.requested_url.as_ref().clone() }));
             }
         }
         Resolved { earlier: (!earlier.is_empty()).then(|| Arc::new(earlier)), ..self }
@@ -121,8 +123,11 @@ impl Resolved {
 
     /// The same with another query in each of its URLs.
     pub fn with_queries(&self, change: &dyn Fn(&Path) -> Path) -> Resolved {
-        let asked = Attributes { path: change(&self.asked.path), ..self.asked.as_ref().clone() };
-        let resolved = Resolved::of(self.distribution.clone(), Arc::new(asked));
+        let requested_url = Attributes {
+            path: change(&self.requested_url.path),
+            ..self.requested_url.as_ref().clone()
+        };
+        let resolved = Resolved::of(self.distribution.clone(), Arc::new(requested_url));
         resolved.with_earlier(self.earlier_paths().map(change))
     }
 
@@ -139,31 +144,40 @@ impl Resolved {
     /// Whether purges match other URLs than the stored one.
     #[inline]
     pub fn has_other_urls(&self) -> bool {
-        self.earlier.is_some() || !Arc::ptr_eq(&self.asked, &self.kept)
+        self.earlier.is_some() || !Arc::ptr_eq(&self.requested_url, &self.stored_url)
     }
 
     /// These URLs.
     pub fn other_urls(&self) -> impl Iterator<Item = &Arc<Attributes>> {
-        let asked = Some(&self.asked).filter(|asked| !Arc::ptr_eq(asked, &self.kept));
-        asked.into_iter().chain(self.earlier.iter().flat_map(|earlier| earlier.iter()))
+        let requested_url = Some(&self.requested_url)
+            .filter(|requested_url| !Arc::ptr_eq(requested_url, &self.stored_url));
+        requested_url.into_iter().chain(self.earlier.iter().flat_map(|earlier| earlier.iter()))
     }
 
     /// The restricted behaviors whose signature the request needs.
     #[inline]
     pub fn guards(&self) -> Vec<&CacheBehavior> {
-        policy::guards(&self.distribution, [&self.asked.path].into_iter().chain(self.viewer_path()))
+        policy::guards(
+            &self.distribution,
+            [&self.requested_url.path].into_iter().chain(self.viewer_path()),
+        )
     }
 
     /// The behaviors of the other readings of its path.
     #[inline]
     pub fn other_behaviors(&self) -> Vec<OtherBehavior> {
-        policy::other_behaviors(&self.distribution, &self.asked.path, self.place)
+        policy::other_behaviors(&self.distribution, &self.requested_url.path, self.place)
     }
 
     /// Why a request with `headers` is in the `bypass` lists of its behavior, if it is.
     pub fn bypass(&self, headers: &HeaderMap) -> Option<bypass::Match> {
         let lists = Some(&self.behavior().bypass).filter(|lists| !lists.is_empty())?;
-        bypass::find((&self.distribution, lists), &self.asked.path, self.viewer_path(), headers)
+        bypass::find(
+            (&self.distribution, lists),
+            &self.requested_url.path,
+            self.viewer_path(),
+            headers,
+        )
     }
 
     /// The key of the resource in the cache.
@@ -179,7 +193,7 @@ impl Resolved {
     /// The same for the resource as the origin has it.
     pub fn original_key(&self, headers: &RequestHeaders) -> CacheKey {
         let behavior = self.behavior();
-        let key = policy::key(behavior, &self.kept, headers);
+        let key = policy::key(behavior, &self.stored_url, headers);
         let key = policy::salted(&self.distribution, behavior, key);
         let has_rules = !self.distribution.rules.is_empty();
         let key = if has_rules { policy::rules::headers::keyed(key, headers) } else { key };
@@ -191,19 +205,21 @@ impl Resolved {
     /// Another path of the same host, if it has the same behavior and origin.
     pub fn beside(&self, path: Path) -> Option<Resolved> {
         let distribution = self.distribution.clone();
-        let asked = Arc::new(Attributes { path, ..self.asked.as_ref().clone() });
+        let requested_url = Arc::new(Attributes { path, ..self.requested_url.as_ref().clone() });
         match self.detour {
             Some(_) => {
-                let resolved = Resolved::in_place(distribution, asked, self.place);
+                let resolved = Resolved::in_place(distribution, requested_url, self.place);
                 Some(Resolved { detour: self.detour.clone(), ..resolved })
             }
-            None => Some(Resolved::of(distribution, asked)).filter(|it| it.place == self.place),
+            None => {
+                Some(Resolved::of(distribution, requested_url)).filter(|it| it.place == self.place)
+            }
         }
     }
 
     /// The distribution's rules for the origin's responses to this URL.
     pub fn origin_rules(&self) -> Rules<'_> {
-        Rules { all: &self.distribution.origin_responses, path: &self.kept.path }
+        Rules { all: &self.distribution.origin_responses, path: &self.stored_url.path }
     }
 
     /// What the next tier has to know besides the URL.

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use caching::{Coding, Obstacles, RequestDirectives, Rules, Storability, Terms, Unstorable};
-use control::{Standing, State, Tentative};
+use control::{PurgeStatus, State, Tentative};
 use http::header::{
     AUTHORIZATION, COOKIE, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
     IF_UNMODIFIED_SINCE, RANGE,
@@ -73,7 +73,7 @@ pub struct CacheRequest {
     /// Receives interim responses, if this request starts a fetch.
     pub interim: Option<Interim>,
     /// The method of the request; a peer's is GET, unless it is passed through.
-    pub asked: Method,
+    pub method: Method,
     /// The slice to begin with if this is a large object. It is set if a viewer asks for a range,
     /// or a peer for a slice.
     pub slice: Option<u64>,
@@ -226,7 +226,7 @@ impl CacheRequest {
 
     /// Whether the slices of a large object are needed, and not only its manifest.
     pub(crate) fn wants_body(&self) -> bool {
-        self.asked == Method::GET && self.purpose != Purpose::Comparison
+        self.method == Method::GET && self.purpose != Purpose::Comparison
     }
 
     /// The name of its distribution.
@@ -255,29 +255,37 @@ impl CacheRequest {
     }
 
     /// Whether purges in `state` cover content that reflects `as_of`.
-    pub(crate) fn standing(&self, state: &State, tags: &Tags, as_of: LogPosition) -> Standing {
-        let standing = state.standing(&self.resolved.kept, tags, as_of);
-        standing.max(self.asked_standing(|asked| state.standing(asked, tags, as_of)))
+    pub(crate) fn purge_status(
+        &self,
+        state: &State,
+        tags: &Tags,
+        as_of: LogPosition,
+    ) -> PurgeStatus {
+        let status = state.purge_status(&self.resolved.stored_url, tags, as_of);
+        status.max(self.status_of_other_urls(|asked| state.purge_status(asked, tags, as_of)))
     }
 
     /// Whether tentative purges cover content that was fetched at `fetched_at`.
-    pub(crate) fn tentative_standing(
+    pub(crate) fn tentative_status(
         &self,
         tentative: &Tentative,
         tags: &Tags,
         fetched_at: Moment,
-    ) -> Standing {
-        let standing = tentative.standing(&self.resolved.kept, tags, fetched_at);
-        let of = |asked: &Attributes| tentative.standing(asked, tags, fetched_at);
-        standing.max(self.asked_standing(of))
+    ) -> PurgeStatus {
+        let status = tentative.purge_status(&self.resolved.stored_url, tags, fetched_at);
+        let of = |asked: &Attributes| tentative.purge_status(asked, tags, fetched_at);
+        status.max(self.status_of_other_urls(of))
     }
 
     /// The worst result of `of` for the URLs that the request has had, besides the stored one.
-    pub(crate) fn asked_standing(&self, of: impl Fn(&Attributes) -> Standing) -> Standing {
+    pub(crate) fn status_of_other_urls(
+        &self,
+        of: impl Fn(&Attributes) -> PurgeStatus,
+    ) -> PurgeStatus {
         if !self.resolved.has_other_urls() {
-            return Standing::Good;
+            return PurgeStatus::None;
         }
-        self.resolved.other_urls().map(|url| of(url)).fold(Standing::Good, Standing::max)
+        self.resolved.other_urls().map(|url| of(url)).fold(PurgeStatus::None, PurgeStatus::max)
     }
 
     /// For which requests a response may be stored. A part is judged like the whole.
@@ -292,7 +300,7 @@ impl CacheRequest {
         let files = &self.resolved.distribution.versioned_files;
         if files.is_on()
             && status == StatusCode::OK
-            && policy::versioned::is_fallback_page(files, &self.resolved.kept.path, response)
+            && policy::versioned::is_fallback_page(files, &self.resolved.stored_url.path, response)
         {
             return Storability::never(Unstorable::MissingFile);
         }
@@ -340,7 +348,7 @@ impl CacheRequest {
     /// Whether its path may be that of a versioned file.
     pub(crate) fn may_be_versioned(&self) -> bool {
         let files = &self.resolved.distribution.versioned_files;
-        files.is_on() && policy::versioned::may_be_versioned(files, &self.resolved.kept.path)
+        files.is_on() && policy::versioned::may_be_versioned(files, &self.resolved.stored_url.path)
     }
 
     /// Whether it is a prefetch, and `status` an error.
@@ -353,7 +361,7 @@ impl CacheRequest {
         SharedRequest {
             distribution: &self.resolved.distribution,
             behavior: self.behavior(),
-            path: &self.resolved.asked.path,
+            path: &self.resolved.requested_url.path,
             headers: &self.headers,
         }
     }
@@ -455,10 +463,10 @@ impl CacheRequest {
     /// Whether a fetch for the cache would change what the origin may insist on: the method, range
     /// and conditions of a signed request, or the method of a `HEAD` with the application's headers.
     pub fn must_go_as_sent(&self) -> bool {
-        let is_head = self.asked == Method::HEAD;
+        let is_head = self.method == Method::HEAD;
         self.may_pass
             && (is_head || self.speaks_of_a_copy())
-            && (is_signed_for_origin(&self.resolved.kept.path, &self.headers)
+            && (is_signed_for_origin(&self.resolved.stored_url.path, &self.headers)
                 || is_head && self.shared().has_own_header())
     }
 }

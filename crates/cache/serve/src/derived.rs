@@ -14,12 +14,12 @@ use model::{CacheKey, NodeName};
 use placement::Shields;
 use ports::Entry;
 
+use crate::buffer::Provenance;
+use crate::buffer::reader::Reader;
 use crate::cache::gate::Judge;
 use crate::cache_request::CacheRequest;
-use crate::fetch::collapse::{Collapsed, Wanted};
-use crate::fetch::{self, Computed, Resources, Sources, Target};
-use crate::fill::Provenance;
-use crate::fill::reader::Reader;
+use crate::fill::collapse::{Collapsed, Wanted};
+use crate::fill::{self, Computed, Resources, Sources, Target};
 use crate::origin::shields::living;
 use crate::world::World;
 use crate::world::fills::FillKey;
@@ -137,6 +137,6 @@ impl Recipe {
         };
         let sources = Sources::Compute(result.boxed());
         let request = Box::new(request.clone());
-        Some(fetch::start(world, request, lead, target, sources, Resources::default()))
+        Some(fill::start(world, request, lead, target, sources, Resources::default()))
     }
 }

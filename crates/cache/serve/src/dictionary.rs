@@ -22,7 +22,7 @@ use ports::{Body, DerivedKind, Entry};
 use crate::cache::gate;
 use crate::cache_request::CacheRequest;
 use crate::derived::{self, DICTIONARY_HASH, input};
-use crate::fetch::Computed;
+use crate::fill::Computed;
 use crate::offered::Dictionary;
 use crate::representation::Representation;
 use crate::world::World;
@@ -46,13 +46,13 @@ pub fn take(
     headers: &mut RequestHeaders,
 ) -> Option<Arc<Dictionary>> {
     let available = Available::take(headers)?;
-    let key = index_key(&resolved.asked, &available.hash);
+    let key = index_key(&resolved.requested_url, &available.hash);
     derived::restore(world, &key);
     let entry = world.store.find(&key)?;
     let copy = entry.copy()?;
     let mut noted = copy.object.head.headers.unpack();
     let path = Path::parse(noted.get(CONTENT_LOCATION)?.to_str().ok()?).ok()?;
-    let asked = Arc::new(Attributes { path, ..Attributes::clone(&resolved.asked) });
+    let asked = Arc::new(Attributes { path, ..Attributes::clone(&resolved.requested_url) });
     let old = Resolved::of(resolved.distribution.clone(), asked);
     let origin_offer = noted.remove(USE_AS_DICTIONARY);
     let is_usable = match origin_offer {
@@ -84,7 +84,8 @@ pub(crate) fn plan(
     let has_deltas = representation.tags().is_versioned()
         && is_plain(&request.resolved)
         && !caching::forbids_transform(&head.headers);
-    let Some(offer) = has_deltas.then(|| dictionary::offer(&request.resolved.asked.path)).flatten()
+    let Some(offer) =
+        has_deltas.then(|| dictionary::offer(&request.resolved.requested_url.path)).flatten()
     else {
         return Plan::default();
     };
@@ -105,7 +106,7 @@ pub(crate) fn is_public_file(request: &CacheRequest, representation: &Representa
     representation.tags().is_versioned()
         && representation.is_shared()
         && is_plain(resolved)
-        && !policy::rules::may_guard(&resolved.distribution, &resolved.asked.path)
+        && !policy::rules::may_guard(&resolved.distribution, &resolved.requested_url.path)
         && !caching::has_added_tag(&representation.head().headers, model::tag::CREDENTIALED)
 }
 
@@ -117,7 +118,7 @@ fn may_read(request: &CacheRequest, old: &Dictionary, stored: &HeaderMap) -> boo
         return old.available.may_read(stored);
     };
     let sent = RequestHeaders::from(HeaderMap::from_iter([(http::header::ORIGIN, origin.clone())]));
-    let asked = policy::Asked::of(&request.asked, &sent);
+    let asked = policy::Asked::of(&request.method, &sent);
     let mut headers = stored.clone();
     policy::dress(policy, &policy::Dressing { asked: &asked, timing: None }, &mut headers);
     old.available.may_read(&headers)
@@ -133,7 +134,7 @@ fn is_plain(resolved: &Resolved) -> bool {
 
 /// Whether `old` is an earlier release of `new`, which a viewer who gets `new` would get too.
 fn is_predecessor(old: &Resolved, new: &Resolved) -> bool {
-    let [old_path, new_path] = [&old.asked.path, &new.asked.path];
+    let [old_path, new_path] = [&old.requested_url.path, &new.requested_url.path];
     let names = Hashed::of(old_path).zip(Hashed::of(new_path));
     names.is_some_and(|(old, new)| old.is_same_file(&new))
         && old_path != new_path
@@ -150,7 +151,7 @@ fn index_key(url: &Attributes, hash: &Hash) -> CacheKey {
 /// Has the URL of `representation` stored under the hash of its content.
 fn index(world: &Arc<World>, request: &CacheRequest, representation: &Representation) {
     let head = representation.head();
-    let host = request.resolved.asked.host.as_str().as_bytes();
+    let host = request.resolved.requested_url.host.as_str().as_bytes();
     let as_of = head.as_of.packed().to_le_bytes();
     let job = CacheKey::of(&[b"index", request.key.as_bytes(), host, &as_of]);
     let compute = || hash(world.clone(), input::request_for(request, head)).boxed();
@@ -159,7 +160,7 @@ fn index(world: &Arc<World>, request: &CacheRequest, representation: &Representa
 
 async fn hash(world: Arc<World>, request: CacheRequest) -> Option<Computed> {
     let mut file = input::read(&world, &request).await?;
-    let asked = &request.resolved.asked;
+    let asked = &request.resolved.requested_url;
     let noted = &mut file.lineage.head.headers;
     noted.insert(CONTENT_LOCATION, HeaderValue::from_str(asked.path.as_str()).ok()?);
     noted.extend(file.head.headers.remove(USE_AS_DICTIONARY).map(|it| (USE_AS_DICTIONARY, it)));

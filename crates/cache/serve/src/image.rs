@@ -17,10 +17,10 @@ use model::image::{ImageFailure, Transform};
 use ports::Account;
 use wire::exchange::Failure;
 
+use crate::buffer::reader::discard;
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
 use crate::derived::input;
-use crate::fill::reader::discard;
 use crate::message::Response;
 use crate::obtain::{self, Probe, obtain};
 use crate::race::within;

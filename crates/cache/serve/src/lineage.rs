@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use caching::Terms;
-use control::{Standing, State};
+use control::{PurgeStatus, State};
 use http::HeaderMap;
 use model::object::Head;
 use model::{Attributes, Moment, Object, Tags};
@@ -82,7 +82,7 @@ impl Lineage {
 
     fn is_purged(&self, state: &State) -> bool {
         let mut urls = self.other_urls.iter().chain([&self.url]);
-        urls.any(|url| state.standing(url, &self.tags, self.head.as_of) == Standing::Old)
+        urls.any(|url| state.purge_status(url, &self.tags, self.head.as_of) == PurgeStatus::Hard)
     }
 }
 

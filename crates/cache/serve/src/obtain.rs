@@ -19,12 +19,12 @@ use ports::Account;
 use ports::account::{StateLog, Verdict};
 use wire::exchange::{AcceptStale, Mode};
 
+use crate::buffer::Absent;
+use crate::buffer::reader::Reader;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::fetch::collapse::{Collapsed, Lead};
-use crate::fetch::{share, uncacheable};
-use crate::fill::Absent;
-use crate::fill::reader::Reader;
+use crate::fill::collapse::{Collapsed, Lead};
+use crate::fill::{share, uncacheable};
 use crate::limits;
 use crate::race::within;
 use crate::refusal::Refusal;

@@ -31,10 +31,10 @@ use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::{Failure, Privacy};
 
+use crate::buffer::FillBuffer;
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion, Purpose};
-use crate::fill::Fill;
 use crate::world::World;
-use crate::world::standing::queue::FillDemand;
+use crate::world::health::queue::FillDemand;
 
 pub use check::works;
 pub(crate) use choose::peer_timeout;
@@ -45,7 +45,7 @@ pub(crate) use outgoing::{via, via_text};
 pub use response::Changes;
 
 /// A response that has begun to arrive.
-pub struct Answered {
+pub struct UpstreamResponse {
     /// Status, header fields and provenance.
     pub head: Head,
     /// The size of the body in bytes, if known.
@@ -81,8 +81,8 @@ pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
     known: Known<'_>,
-    fill: Option<&Arc<Fill>>,
-) -> Result<Box<Answered>, Failure> {
+    fill: Option<&Arc<FillBuffer>>,
+) -> Result<Box<UpstreamResponse>, Failure> {
     if request.resolved.distribution.origin_of(request.behavior()).is_none() {
         return Err(Failure::Misdirected);
     }
@@ -155,10 +155,10 @@ fn position_and_newer_site(
 
 /// Whether the response with `head` is a public, versioned file.
 fn is_versioned(request: &CacheRequest, head: &Head, storability: &Storability) -> bool {
-    let Resolved { distribution, kept, .. } = &request.resolved;
+    let Resolved { distribution, stored_url, .. } = &request.resolved;
     let files = &distribution.versioned_files;
     let is_named = |terms: caching::Terms| {
-        policy::versioned::is_versioned(files, &kept.path, &head.headers, terms.lifetime)
+        policy::versioned::is_versioned(files, &stored_url.path, &head.headers, terms.lifetime)
     };
     matches!(head.status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
         && storability.anonymous.is_ok_and(is_named)
@@ -224,7 +224,7 @@ pub(crate) fn answered(
     request: &CacheRequest,
     answer: OriginAnswer,
     (as_of, requested_at): (LogPosition, Moment),
-) -> Box<Answered> {
+) -> Box<UpstreamResponse> {
     let received_at = world.host.now();
     let headers = answer.headers;
     let delay = received_at.since(requested_at);
@@ -243,7 +243,7 @@ pub(crate) fn answered(
 }
 
 /// The origin's `answer` for one viewer of this edge. It is never judged by its age or by purges.
-pub(crate) fn passed(request: &CacheRequest, answer: OriginAnswer) -> Box<Answered> {
+pub(crate) fn passed(request: &CacheRequest, answer: OriginAnswer) -> Box<UpstreamResponse> {
     let head = Head {
         status: answer.status,
         headers: answer.headers,
@@ -256,8 +256,8 @@ pub(crate) fn passed(request: &CacheRequest, answer: OriginAnswer) -> Box<Answer
     direct(request, head, answer.body)
 }
 
-fn direct(request: &CacheRequest, head: Head, body: Body) -> Box<Answered> {
-    Box::new(Answered {
+fn direct(request: &CacheRequest, head: Head, body: Body) -> Box<UpstreamResponse> {
+    Box::new(UpstreamResponse {
         head,
         body_bytes: body.bytes(),
         trail: String::new(),

@@ -15,16 +15,17 @@ use ports::OriginError;
 use wire::exchange::{Failure, Mode};
 
 use crate::cache_request::CacheRequest;
-use crate::fetch::ask;
-use crate::origin::{self, Answered, Outgoing, shields};
+use crate::fill::ask;
+use crate::origin::{self, Outgoing, UpstreamResponse, shields};
 use crate::refusal::Refusal;
 use crate::world::World;
 
-pub use crate::fetch::share::take as take_share;
+pub use crate::fill::share::take as take_share;
 
 /// The request for the origin, with the headers of `request`.
 pub fn outgoing(request: &CacheRequest) -> Outgoing {
-    let mut outgoing = Outgoing::new(request.asked.clone(), request.headers.clone(), request.party);
+    let mut outgoing =
+        Outgoing::new(request.method.clone(), request.headers.clone(), request.party);
     outgoing.interim = request.interim.clone();
     outgoing
 }
@@ -34,7 +35,7 @@ pub async fn for_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
     outgoing: Outgoing,
-) -> Result<Box<Answered>, Refusal> {
+) -> Result<Box<UpstreamResponse>, Refusal> {
     let origin = request.resolved.distribution.origin_of(request.behavior());
     let origin = origin.ok_or(Refusal::Failed(Failure::Misdirected))?;
     let share = take_share(world, request.site(), request.party, &request.headers).await?;
@@ -47,7 +48,7 @@ pub async fn for_viewer(
 pub(crate) async fn for_peer(
     world: &World,
     request: &CacheRequest,
-) -> Result<Box<Answered>, Refusal> {
+) -> Result<Box<UpstreamResponse>, Refusal> {
     let sent = (world.ledger.state().applied(), world.host.now());
     match origin::send(world, &request.resolved, outgoing(request)).await {
         Ok(answer) => Ok(origin::answered(world, request, answer, sent)),
@@ -60,7 +61,7 @@ async fn ask(
     request: &CacheRequest,
     origin: &Origin,
     outgoing: Outgoing,
-) -> Result<Box<Answered>, Failure> {
+) -> Result<Box<UpstreamResponse>, Failure> {
     let relayed = &world.fills.marks.relayed;
     let server = || CacheKey::of(&[origin.server().as_bytes()]);
     let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
@@ -97,7 +98,7 @@ fn through_shield<'a>(
     request: &'a CacheRequest,
     origin: &'a Origin,
 ) -> BoxFuture<'a, ask::Reply> {
-    let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
+    let mode = if request.method == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
     Box::pin(async move {
         for name in shields::relays(world, origin, &request.key) {
             let headers = request.headers.clone();

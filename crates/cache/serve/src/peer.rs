@@ -82,7 +82,7 @@ async fn find_answer(
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
     let mut account =
-        Box::new(Account::open(request.arrived_at, request.tier, request.asked.clone()));
+        Box::new(Account::open(request.arrived_at, request.tier, request.method.clone()));
     account.trace = trace;
     account.note(&request.resolved);
     let answered = match request.mode {
@@ -149,7 +149,7 @@ fn cache_request(
         consistency: Consistency::Leased,
         bypass: CacheBypass::None,
         interim,
-        asked: if question.mode == Mode::PassHead { Method::HEAD } else { Method::GET },
+        method: if question.mode == Mode::PassHead { Method::HEAD } else { Method::GET },
         mode: question.mode,
         may_pass: false,
         hedge_id: question.hedge_id,

@@ -19,9 +19,9 @@ use model::object::Head;
 use model::{DistributionName, LogPosition, Moment, Object, Tags};
 use ports::{BodyStream, CachedResponse, Chunk, Entry, Noted};
 
+use crate::buffer::blocks::Blocks;
 use crate::cache::keep;
 use crate::cache_request::CacheRequest;
-use crate::fill::blocks::Blocks;
 use crate::quota::QuotaPermit;
 use crate::world::World;
 
@@ -56,11 +56,16 @@ impl Posted {
         let policy = &request.behavior().cache_policy;
         let asked = policy::beyond_the_key(request.behavior(), &request.headers);
         let rules = request.rules(status, &headers);
-        let terms =
-            caching::storable_post(&request.resolved.asked, &asked, status, &headers, &rules);
+        let terms = caching::storable_post(
+            &request.resolved.requested_url,
+            &asked,
+            status,
+            &headers,
+            &rules,
+        );
         let terms = request.capped(terms.ok()?, status, &headers);
         let secret = *world.ledger.state().secret();
-        let tags = caching::tags(&secret, &request.resolved.asked.host, &headers).ok()?;
+        let tags = caching::tags(&secret, &request.resolved.requested_url.host, &headers).ok()?;
         let received_at = world.host.now();
         let delay = received_at.since(requested_at);
         let initial_age = caching::initial_age(&headers, world.wall_for_ages(), delay);
@@ -145,7 +150,7 @@ impl Keepsake {
         // The response's own purge was received before this time, and so does not cover the copy.
         let born_at = head.received_at;
         let blocks = blocks.clone().finish();
-        let object = Object::new(request.resolved.kept.clone(), tags.clone(), head, blocks);
+        let object = Object::new(request.resolved.stored_url.clone(), tags.clone(), head, blocks);
         let mut copy = CachedResponse::new(object, *terms);
         copy.born_at = born_at;
         keep::or_drop(world, request, request.key, Entry::Object(copy));

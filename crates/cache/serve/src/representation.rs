@@ -5,7 +5,7 @@ use std::mem;
 use std::sync::{Arc, OnceLock};
 
 use caching::{ByteRange, Storability, Terms, Validators};
-use control::Standing;
+use control::PurgeStatus;
 use futures_util::StreamExt;
 use http::HeaderMap;
 use model::object::Head;
@@ -14,12 +14,12 @@ use ports::account::{Reading, Verdict};
 use ports::body::Cut;
 use ports::{Account, Body, CachedResponse, Entry, entry};
 
+use crate::buffer::download::Download;
+use crate::buffer::reader::Reader;
+use crate::buffer::{FillHead, Sharing};
 use crate::cache::gate::{Judge, ServePermit};
 use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
-use crate::fill::download::Download;
-use crate::fill::reader::Reader;
-use crate::fill::{Opening, Sharing};
 use crate::lend;
 use crate::lineage::Lineage;
 use crate::manifest::Manifest;
@@ -36,7 +36,7 @@ pub(crate) enum Form {
     /// From the cache. Its head is unpacked when it is first needed.
     Stored(Arc<Entry>, OnceLock<Head>),
     /// From a fetch, while it arrives.
-    Filling(Arc<Opening>, Reader),
+    Filling(Arc<FillHead>, Reader),
     /// A large object, whose slices come from the cache or from fetches.
     Sliced(Sliced),
 }
@@ -46,7 +46,7 @@ pub(crate) enum Version {
     /// That of a cached response.
     Of(Arc<Entry>),
     /// That of a response that is arriving.
-    Arriving(Arc<Opening>),
+    Arriving(Arc<FillHead>),
 }
 
 impl Version {
@@ -54,7 +54,7 @@ impl Version {
     pub(crate) fn read(self) -> Validators {
         match self {
             Version::Of(entry) => Validators::strong(&copy(&entry).object.head.headers.unpack()),
-            Version::Arriving(opening) => Validators::strong(&opening.head.headers),
+            Version::Arriving(fill_head) => Validators::strong(&fill_head.head.headers),
         }
     }
 }
@@ -71,7 +71,7 @@ impl Representation {
         let key = found.key;
         let (entry, permit) = found.admit(world, request, account, verdict);
         let form = match Manifest::of(key, &entry) {
-            Some(manifest) => Form::Sliced(Sliced::kept(manifest)),
+            Some(manifest) => Form::Sliced(Sliced::stored(manifest)),
             None => Form::Stored(entry, OnceLock::new()),
         };
         Representation { form, permit }
@@ -81,9 +81,9 @@ impl Representation {
     pub fn head(&self) -> &Head {
         match &self.form {
             Form::Stored(entry, head) => head.get_or_init(|| copy(entry).object.head.unpacked()),
-            Form::Filling(opening, ..) => &opening.head,
-            Form::Sliced(sliced) => match &sliced.opening {
-                Some(opening) => &opening.head,
+            Form::Filling(fill_head, ..) => &fill_head.head,
+            Form::Sliced(sliced) => match &sliced.fill_head {
+                Some(fill_head) => &fill_head.head,
                 None => &sliced.manifest.head,
             },
         }
@@ -107,7 +107,7 @@ impl Representation {
     pub fn body_bytes(&self) -> Option<u64> {
         match &self.form {
             Form::Stored(entry, ..) => Some(copy(entry).object.body_bytes),
-            Form::Filling(opening, ..) => opening.body_bytes,
+            Form::Filling(fill_head, ..) => fill_head.body_bytes,
             Form::Sliced(sliced) => Some(sliced.manifest.length()),
         }
     }
@@ -125,11 +125,11 @@ impl Representation {
         matches!(self.form, Form::Filling(..))
     }
 
-    fn opening(&self) -> Option<&Opening> {
+    fn fill_head(&self) -> Option<&FillHead> {
         match &self.form {
             Form::Stored(..) => None,
-            Form::Filling(opening, ..) => Some(opening),
-            Form::Sliced(sliced) => sliced.opening.as_deref(),
+            Form::Filling(fill_head, ..) => Some(fill_head),
+            Form::Sliced(sliced) => sliced.fill_head.as_deref(),
         }
     }
 
@@ -137,7 +137,7 @@ impl Representation {
     pub(crate) fn version(&self) -> Version {
         match &self.form {
             Form::Stored(entry, ..) => Version::Of(entry.clone()),
-            Form::Filling(opening, ..) => Version::Arriving(opening.clone()),
+            Form::Filling(fill_head, ..) => Version::Arriving(fill_head.clone()),
             Form::Sliced(sliced) => Version::Of(sliced.manifest.entry().clone()),
         }
     }
@@ -151,39 +151,39 @@ impl Representation {
     }
 
     /// The cached entry, if it was in the cache before the request.
-    pub(crate) fn kept(&self) -> Option<&Entry> {
+    pub(crate) fn cached(&self) -> Option<&Entry> {
         match &self.form {
             Form::Stored(entry, ..) => Some(entry),
-            Form::Sliced(sliced) if sliced.opening.is_none() => Some(sliced.manifest.entry()),
+            Form::Sliced(sliced) if sliced.fill_head.is_none() => Some(sliced.manifest.entry()),
             Form::Filling(..) | Form::Sliced(..) => None,
         }
     }
 
     /// The terms of its copy, if that was in the cache before the request.
     pub fn cached_terms(&self) -> Option<Terms> {
-        self.kept().map(|entry| copy(entry).terms)
+        self.cached().map(|entry| copy(entry).terms)
     }
 
     /// For which requests it may be stored.
     pub fn storability(&self, request: &CacheRequest) -> Storability {
         let judge = || request.storability(self.head().status, &self.head().headers);
-        self.opening().and_then(|opening| opening.storability).unwrap_or_else(judge)
+        self.fill_head().and_then(|fill_head| fill_head.storability).unwrap_or_else(judge)
     }
 
     /// The `Cache-Status` members of the tiers above.
     pub(crate) fn trail(&self) -> &str {
-        self.opening().map_or("", |opening| &opening.trail)
+        self.fill_head().map_or("", |fill_head| &fill_head.trail)
     }
 
     /// For how many seconds a cached response stays fresh.
     pub(crate) fn ttl(&self, now: Moment) -> Option<i64> {
-        let copy = copy(self.kept()?);
+        let copy = copy(self.cached()?);
         Some(copy.terms.ttl_at(copy.object.head.age_at(now)))
     }
 
     /// Whether other requests may get it too.
     pub fn is_shared(&self) -> bool {
-        match self.opening().map(|opening| opening.sharing) {
+        match self.fill_head().map(|fill_head| fill_head.sharing) {
             None | Some(Sharing::Variant(_)) => true,
             Some(Sharing::Nobody(_) | Sharing::Private(_)) => false,
         }
@@ -193,9 +193,9 @@ impl Representation {
     pub(crate) fn lineage(&self, request: &CacheRequest) -> Lineage {
         let head = self.head();
         let terms = request.shared_terms(&self.storability(request));
-        let copy = self.kept().and_then(Entry::copy);
+        let copy = self.cached().and_then(Entry::copy);
         Lineage {
-            url: request.resolved.kept.clone(),
+            url: request.resolved.stored_url.clone(),
             other_urls: request.resolved.other_urls().cloned().collect(),
             tags: self.tags().clone(),
             head: head.with(HeaderMap::new()),
@@ -207,12 +207,12 @@ impl Representation {
     /// Whether it needs no fetch to begin.
     pub(crate) fn is_cached(&self) -> bool {
         let is_coming = |sliced: &Sliced| matches!(sliced.start, Some((_, Opened::Coming(..))));
-        self.kept().is_some() && !matches!(&self.form, Form::Sliced(it) if is_coming(it))
+        self.cached().is_some() && !matches!(&self.form, Form::Sliced(it) if is_coming(it))
     }
 
     /// Whether this tier or a higher one serves it stale.
     pub(crate) fn is_stale(&self) -> bool {
-        self.permit.is_stale || self.opening().is_some_and(|opening| opening.is_stale)
+        self.permit.is_stale || self.fill_head().is_some_and(|fill_head| fill_head.is_stale)
     }
 
     /// Whether its body consists of slices.
@@ -224,7 +224,7 @@ impl Representation {
     pub(crate) fn tags(&self) -> &Tags {
         match &self.form {
             Form::Stored(entry, ..) => &copy(entry).object.tags,
-            Form::Filling(opening, ..) => &opening.tags,
+            Form::Filling(fill_head, ..) => &fill_head.tags,
             Form::Sliced(sliced) => &sliced.manifest.copy().object.tags,
         }
     }
@@ -233,9 +233,9 @@ impl Representation {
     pub(crate) fn into_body(self, world: &World) -> Body {
         match self.form {
             Form::Stored(entry, ..) => lend::body(&world.host, &entry, Cut::Whole),
-            Form::Filling(opening, reader) => reader.into_body(opening.body_bytes),
+            Form::Filling(fill_head, reader) => reader.into_body(fill_head.body_bytes),
             Form::Sliced(Sliced { manifest, start, .. }) => match start {
-                Some((_, Opened::Kept(slice))) => lend::body(&world.host, &slice, Cut::Whole),
+                Some((_, Opened::Stored(slice))) => lend::body(&world.host, &slice, Cut::Whole),
                 Some((number, Opened::Coming(reader, _))) => {
                     let bytes = Some(manifest.slice_bytes(number));
                     Body::Stream { stream: reader.boxed(), bytes }
@@ -256,7 +256,7 @@ pub(crate) struct Sliced {
     /// The object's head, length and slices.
     pub(crate) manifest: Manifest,
     /// What is known of the fetch that brought it; `None` if the manifest was in the cache.
-    pub(crate) opening: Option<Arc<Opening>>,
+    pub(crate) fill_head: Option<Arc<FillHead>>,
     /// Whether the request has started that fetch.
     pub(crate) is_own_fetch: bool,
     /// The response that is arriving with slices that the request needs, if there is one.
@@ -267,8 +267,8 @@ pub(crate) struct Sliced {
 
 impl Sliced {
     /// An object whose manifest was in the cache.
-    pub(crate) fn kept(manifest: Manifest) -> Sliced {
-        Sliced { manifest, opening: None, is_own_fetch: false, download: None, start: None }
+    pub(crate) fn stored(manifest: Manifest) -> Sliced {
+        Sliced { manifest, fill_head: None, is_own_fetch: false, download: None, start: None }
     }
 
     /// The byte range of the open slice.
@@ -284,11 +284,11 @@ impl Sliced {
         let as_of = self.manifest.copy().object.head.as_of;
         match &self.start {
             Some((_, Opened::Coming(_, slice))) => as_of.min(*slice),
-            Some((_, Opened::Kept(entry))) => {
+            Some((_, Opened::Stored(entry))) => {
                 let slice = entry.copy().expect("a slice is a copy");
                 match Judge::new(world, request).slice(slice) {
-                    Standing::Softened => as_of,
-                    Standing::Good | Standing::Old => as_of.min(slice.object.head.as_of),
+                    PurgeStatus::Soft => as_of,
+                    PurgeStatus::None | PurgeStatus::Hard => as_of.min(slice.object.head.as_of),
                 }
             }
             None => as_of,
@@ -300,7 +300,7 @@ impl Sliced {
 #[derive(Debug)]
 pub(crate) enum Opened {
     /// It is in the cache.
-    Kept(Arc<Entry>),
+    Stored(Arc<Entry>),
     /// It is arriving, and reflects this log position.
     Coming(Reader, LogPosition),
 }

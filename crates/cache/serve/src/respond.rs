@@ -54,7 +54,7 @@ pub fn to_viewer(
     let Some((status, head)) = (if needs_map { None } else { patch() }) else {
         return steps::evaluate(world, request, representation, account);
     };
-    let (body, recall) = match status == StatusCode::OK && request.asked != Method::HEAD {
+    let (body, recall) = match status == StatusCode::OK && request.method != Method::HEAD {
         true => guarded(world, request, representation, Cut::Whole),
         false => (Body::Empty, Recall::default()),
     };

@@ -14,7 +14,7 @@ pub(crate) mod excerpt;
 use std::sync::Arc;
 
 use caching::{ByteRange, Condition, Part, Ranged};
-use control::Standing;
+use control::PurgeStatus;
 use futures_util::future::Either;
 use model::limits::{HIT_FOR_MISS, SLICE_ATTEMPTS_MAX, SLICE_BYTES};
 use model::{CacheKey, Object, Tier};
@@ -22,16 +22,16 @@ use ports::account::StateLog;
 use ports::{CachedResponse, Entry, Ownership};
 use wire::exchange::{AcceptStale, Failure, Mode};
 
+use crate::buffer::Absent;
+use crate::buffer::download::Download;
+use crate::buffer::reader::Reader;
 use crate::cache::gate::{Arrival, Judge, ServePermit};
 use crate::cache::lookup::Found;
 use crate::cache::ownership::Role;
 use crate::cache::slices::{has_download, is_stored, is_usable};
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::fetch::collapse::{Collapsed, Wanted};
-use crate::fetch::{self, Resources, Sources, Target, share};
-use crate::fill::Absent;
-use crate::fill::download::Download;
-use crate::fill::reader::Reader;
+use crate::fill::collapse::{Collapsed, Wanted};
+use crate::fill::{self, Resources, Sources, Target, share};
 use crate::manifest::Manifest;
 use crate::representation::{Opened, Sliced};
 use crate::route::Route;
@@ -56,16 +56,17 @@ pub(crate) async fn open_first(
     *start =
         Some((number, open(world, request, (manifest, download.as_ref()), number, log).await?));
     let tags = &manifest.copy().object.tags;
-    match request.standing(&world.ledger.state(), tags, permit.judged_at()) {
-        Standing::Good | Standing::Softened => Ok(()),
-        Standing::Old => Err(Absent::Overtaken),
+    match request.purge_status(&world.ledger.state(), tags, permit.judged_at()) {
+        PurgeStatus::None | PurgeStatus::Soft => Ok(()),
+        PurgeStatus::Hard => Err(Absent::Overtaken),
     }
 }
 
 /// The bytes that the response to `request` contains.
 fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
     let (head, length) = (&manifest.head, manifest.length());
-    let condition = caching::evaluate(&request.asked, &request.headers, head.status, &head.headers);
+    let condition =
+        caching::evaluate(&request.method, &request.headers, head.status, &head.headers);
     if !request.wants_body() || condition != Condition::Proceed {
         return Vec::new();
     }
@@ -143,11 +144,11 @@ pub(crate) async fn open(
             .store
             .set_ownership(&key, Role::of_slice(world, &request, manifest, number).ownership());
         let entry = stored(world, &Judge::new(world, &request), manifest, key);
-        return entry.map(Opened::Kept).ok_or(Absent::Failed(Failure::NotCached));
+        return entry.map(Opened::Stored).ok_or(Absent::Failed(Failure::NotCached));
     }
     let earlier = manifest_fetch(world, &request, manifest, number);
     if let Some(earlier) = &earlier {
-        drop(earlier.opening().await);
+        drop(earlier.fill_head().await);
     }
     if let Some(opened) = from_any_download(world, &request, manifest, number) {
         return Ok(opened);
@@ -163,13 +164,13 @@ pub(crate) async fn open(
         let reader = match find_or_fill(world, &request, manifest, number, resources) {
             Either::Left(entry) => {
                 note_hit(world, &request, (manifest, number), &entry);
-                return Ok(Opened::Kept(entry));
+                return Ok(Opened::Stored(entry));
             }
             Either::Right(reader) => reader,
         };
-        request.bypass = match reader.opening().await {
-            Ok(opening) => match Judge::new(world, &request).arrival(reader.fill(), &opening) {
-                Arrival::Admitted(_) => return Ok(Opened::Coming(reader, opening.head.as_of)),
+        request.bypass = match reader.fill_head().await {
+            Ok(fill_head) => match Judge::new(world, &request).arrival(reader.fill(), &fill_head) {
+                Arrival::Admitted(_) => return Ok(Opened::Coming(reader, fill_head.head.as_of)),
                 Arrival::Overtaken => {
                     request.settles_for = Some(request.since);
                     request.bypass.max(CacheBypass::OriginSide)
@@ -296,7 +297,7 @@ fn find_or_fill(
     }
     let route = if bypass == CacheBypass::All { Route::straight(world, &request) } else { route };
     let target = Target::Slice(manifest.clone(), number);
-    Either::Right(fetch::start(world, request, lead, target, Sources::Route(route), resources))
+    Either::Right(fill::start(world, request, lead, target, Sources::Route(route), resources))
 }
 
 fn stored(

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::Standing;
+use control::PurgeStatus;
 use futures_util::future::{BoxFuture, Either};
 use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
@@ -126,11 +126,13 @@ async fn get(
 
 fn passes(world: &World, entry: &Entry, filter: Filter) -> bool {
     let Some(CachedResponse { object, terms, .. }) = entry.copy() else { return true };
-    match (moving::standing(world, entry), filter) {
-        (Standing::Good | Standing::Softened, Filter::Any) => true,
-        (Standing::Old | Standing::Softened, _) => false,
-        (Standing::Good, Filter::Fresh) => terms.is_fresh_at(object.head.age_at(world.host.now())),
-        (Standing::Good, Filter::Keepable) => is_keepable(entry),
+    match (moving::purge_status(world, entry), filter) {
+        (PurgeStatus::None | PurgeStatus::Soft, Filter::Any) => true,
+        (PurgeStatus::Hard | PurgeStatus::Soft, _) => false,
+        (PurgeStatus::None, Filter::Fresh) => {
+            terms.is_fresh_at(object.head.age_at(world.host.now()))
+        }
+        (PurgeStatus::None, Filter::Keepable) => is_keepable(entry),
     }
 }
 

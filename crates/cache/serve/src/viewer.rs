@@ -10,10 +10,10 @@ use ports::Account;
 use ports::account::Verdict;
 use ports::body::Cut;
 
+use crate::buffer::reader::discard;
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
-use crate::fetch::uncacheable;
-use crate::fill::reader::discard;
+use crate::fill::uncacheable;
 use crate::obtain;
 use crate::respond::partial;
 use crate::slice::assemble;
@@ -21,7 +21,7 @@ use crate::world::World;
 use crate::world::marks::Credentials;
 
 pub use crate::cache::gate::{is_fresh, refuses};
-pub use crate::fetch::sample::is_comparable;
+pub use crate::fill::sample::is_comparable;
 pub use crate::obtain::pending::catch_up;
 pub use crate::obtain::{Probe, Unserved, probe};
 pub use crate::representation::Representation;
@@ -64,7 +64,7 @@ pub fn last_copy(
 /// Reads the response to its end, as a viewer would, so that every tier stores it.
 pub async fn prefetch(world: &Arc<World>, request: &mut CacheRequest) {
     catch_up(world, request).await;
-    let mut account = Account::open(world.host.now(), Tier::Edge, request.asked.clone());
+    let mut account = Account::open(world.host.now(), Tier::Edge, request.method.clone());
     let Ok(representation) = obtain::obtain(world, request, &mut account).await else { return };
     let is_small = representation.body_bytes().unwrap_or_default() <= PREFETCH_BYTES_MAX;
     if representation.is_cached() || !representation.is_shared() || !is_small {

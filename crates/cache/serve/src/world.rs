@@ -10,7 +10,7 @@ pub(crate) mod flights;
 pub(crate) mod permit;
 pub(crate) mod refetches;
 pub(crate) mod searches;
-pub(crate) mod standing;
+pub(crate) mod health;
 pub(crate) mod limiter;
 mod counts;
 pub(crate) mod versioned;
@@ -32,11 +32,11 @@ use crate::outliers::Outliers;
 use crate::shields::Chosen;
 use crate::world::fills::Fills;
 use crate::world::flights::Flights;
+use crate::world::health::HealthTable;
+use crate::world::health::limit::Limit;
 use crate::world::limiter::Limiter;
 use crate::world::load::Load;
 use crate::world::permit::{OriginClient, OriginPermit};
-use crate::world::standing::Standings;
-use crate::world::standing::limit::Limit;
 
 /// Answers a node's question to itself.
 type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (Answer, Body)>;
@@ -69,7 +69,7 @@ pub struct World {
     /// The connections to origin servers.
     pub origins: OriginClient,
     /// What this node thinks of each of them.
-    pub standings: Standings,
+    pub health: HealthTable,
     /// Counts requests for rate limits and budgets.
     pub limiter: Limiter,
     /// Makes encoders, if this node compresses.
@@ -143,7 +143,7 @@ impl World {
     pub(crate) fn limit(&self, site: &DistributionName, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;
         let (mesh, state) = (self.members.mesh(), self.ledger.state());
-        self.standings.limits.of(
+        self.health.limits.of(
             OriginPermit::check(&*self.ledger, site, origin).ok()?,
             self.shields(origin),
             &self.name,

@@ -36,7 +36,7 @@ pub(crate) fn blocked(
 
 /// Refuses requests over TLS connections whose terms are not those of their distribution.
 pub(crate) fn connection(world: &World, request: &ViewerRequest) -> Result<(), Refusal> {
-    let host = &request.resolved.asked.host;
+    let host = &request.resolved.requested_url.host;
     let Some(name) = request.handshake.as_ref().map(|it| &it.host).filter(|name| *name != host)
     else {
         return Ok(());
@@ -127,7 +127,7 @@ pub(crate) fn redirect_to_https(request: &ViewerRequest) -> Result<(), Refusal> 
 /// no path may lead out of `origin_path`.
 pub(crate) fn origin(request: &ViewerRequest) -> Result<(), Refusal> {
     let behavior = request.behavior();
-    if policy::leaves_origin_path(request.site(), behavior, &request.resolved.asked.path) {
+    if policy::leaves_origin_path(request.site(), behavior, &request.resolved.requested_url.path) {
         return Err(Refusal::Target);
     }
     policy::admit_to_origin(request.site(), behavior, &request.method).map_err(Refusal::Denied)

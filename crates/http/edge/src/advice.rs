@@ -13,7 +13,7 @@ use model::{CacheKey, CachePolicy};
 use ports::account::Verdict;
 use ports::account::clue::{Clue, Content, Reading, hash};
 use ports::{Account, Body};
-use serve::origin::Answered;
+use serve::origin::UpstreamResponse;
 use serve::viewer::{Representation, is_comparable};
 use serve::{CacheRequest, World};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -44,7 +44,7 @@ pub(crate) fn begin(
     if request.resolved.detour().is_some() {
         return None;
     }
-    let kept = &request.resolved.kept;
+    let kept = &request.resolved.stored_url;
     let stem = *account.stem.insert(evidence::stem(&kept.host, &kept.path));
     let weight = world.journal.wants_clue(stem, &request.key, request.arrived_at)?;
     // A rehearsed change may give each of these requests a key of its own.
@@ -98,7 +98,7 @@ pub(crate) fn passed(
     mut clue: Clue,
     world: &World,
     request: &CacheRequest,
-    answer: &mut Answered,
+    answer: &mut UpstreamResponse,
 ) -> Option<Box<Clue>> {
     if !is_chosen(world, &clue) {
         return None;
@@ -123,7 +123,7 @@ fn is_chosen(world: &World, clue: &Clue) -> bool {
 
 /// Adds what is in the key of the request.
 fn ask(clue: &mut Clue, request: &CacheRequest) {
-    let parts = policy::parts(request.behavior(), &request.resolved.kept, &request.headers);
+    let parts = policy::parts(request.behavior(), &request.resolved.stored_url, &request.headers);
     let parts = parts.into_iter().map(|(part, value)| (part, hash(&[value]) as u32));
     clue.parts.extend(parts);
 }

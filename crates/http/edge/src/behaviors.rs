@@ -35,7 +35,7 @@ pub(crate) fn rewrite(request: &mut ViewerRequest, resolved: Resolved, account: 
     for other in others.iter_mut().filter(|it| it.relation != Relation::IndexFile) {
         other.relation = Relation::BeforeRewrite;
     }
-    let path = before.asked.path.with_query(None);
+    let path = before.requested_url.path.with_query(None);
     others.push(OtherBehavior { place: before.place(), path, relation: Relation::BeforeRewrite });
     others.retain(|other| other.place != request.resolved.place());
     find(request, account);
@@ -43,11 +43,12 @@ pub(crate) fn rewrite(request: &mut ViewerRequest, resolved: Resolved, account: 
 
 /// The fixed response of another behavior that answers `request`, and a URL of that behavior.
 pub(crate) fn fixed_response(request: &ViewerRequest) -> Option<(&FixedResponse, Resolved)> {
-    let Resolved { distribution, asked, .. } = &request.resolved;
+    let Resolved { distribution, requested_url, .. } = &request.resolved;
     request.other_behaviors.iter().find_map(|other| {
         let fixed = other.fixed_response(distribution)?;
-        let asked = Attributes { path: other.path.clone(), ..Attributes::clone(asked) };
-        Some((fixed, Resolved::of(distribution.clone(), Arc::new(asked))))
+        let requested_url =
+            Attributes { path: other.path.clone(), ..Attributes::clone(requested_url) };
+        Some((fixed, Resolved::of(distribution.clone(), Arc::new(requested_url))))
     })
 }
 

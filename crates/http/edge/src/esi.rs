@@ -83,9 +83,9 @@ impl Context {
         OF_THE_PAGE.iter().for_each(|name| drop(self.headers.remove(name)));
         // The limits on headers are for those that a fragment's request has.
         self.headers = self.headers.shared().into();
-        let Resolved { asked, .. } = &self.resolved;
-        let authority = Authority { host: asked.host.clone(), port: self.port };
-        let source = Source { authority, path: asked.path.clone() };
+        let Resolved { requested_url, .. } = &self.resolved;
+        let authority = Authority { host: requested_url.host.clone(), port: self.port };
+        let source = Source { authority, path: requested_url.path.clone() };
         let page = Page::new(edge.clone(), self);
         let template = page.read(response).await.map_err(refuse)?;
         let parts = page.parts().clone();

@@ -134,7 +134,7 @@ fn explanation(world: &World, url: &Url, prediction: Prediction) -> Option<Expla
     Some(Explanation {
         distribution: resolved.distribution.name.to_string(),
         pattern: resolved.behavior().path_pattern.clone(),
-        directory: evidence::directory(&resolved.asked.path).to_owned(),
+        directory: evidence::directory(&resolved.requested_url.path).to_owned(),
         key: key(&resolved, &headers),
         blocked_by: record.blocked_by,
         rules: record.rules,
@@ -171,7 +171,7 @@ fn with_cache(
 }
 
 fn key(resolved: &Resolved, headers: &HeaderMap) -> Vec<String> {
-    let parts = policy::parts(resolved.behavior(), &resolved.kept, headers);
+    let parts = policy::parts(resolved.behavior(), &resolved.stored_url, headers);
     let further = parts.into_iter().map(|(part, value)| {
         let value = String::from_utf8_lossy(value);
         match part {

@@ -58,17 +58,18 @@ async fn run(
             Ok(Some(generated(&edge.world, changed, account)))
         }
         Returned::Request(now) => {
-            let path = &request.resolved.asked.path;
+            let path = &request.resolved.requested_url.path;
             let changed = input.request.changed(&now, path, &request.headers).map_err(&flawed)?;
             let AskedNow { path, headers } = changed;
             request.headers = request.headers.with_map(headers);
             remove_internal(&mut request.headers);
-            if path != request.resolved.asked.path || origin.is_some() {
+            if path != request.resolved.requested_url.path || origin.is_some() {
                 request.resolved = rewritten(&request.resolved, path, origin).map_err(flawed)?;
                 account.note(&request.resolved);
             }
-            account
-                .explain(|| format!("{} goes on with {}", input.name, request.resolved.asked.path));
+            account.explain(|| {
+                format!("{} goes on with {}", input.name, request.resolved.requested_url.path)
+            });
             Ok(None)
         }
     }
@@ -78,7 +79,7 @@ async fn run(
 fn rewritten(from: &Resolved, path: Path, origin: Option<ChosenOrigin>) -> Result<Resolved, Flaw> {
     let distribution = from.distribution.clone();
     let path = policy::asked(&distribution, path);
-    let asked = Arc::new(Attributes { path, ..from.asked.as_ref().clone() });
+    let asked = Arc::new(Attributes { path, ..from.requested_url.as_ref().clone() });
     let detour = Detour::along(from.behavior(), origin);
     Ok(Resolved::by(distribution, asked, detour)?.rewritten_from(from))
 }
@@ -145,7 +146,7 @@ impl FunctionInput {
         let ViewerRequest { method, sent, resolved, .. } = request;
         FunctionInput {
             name,
-            request: FunctionRequest::of(method, &sent.host, &resolved.asked.path, headers),
+            request: FunctionRequest::of(method, &sent.host, &resolved.requested_url.path, headers),
             resolved: resolved.clone(),
             viewer: request.viewer.map_or(String::new(), |viewer| viewer.address().to_string()),
             request_id: account.request_id.as_ref().and_then(|id| Some(id.to_str().ok()?.into())),
@@ -209,7 +210,7 @@ impl FunctionInput {
         let (site, new_id) =
             (&self.resolved.distribution, || format!("{:032x}", edge.world.host.dice()));
         let occasion = Occasion {
-            distribution_domain_name: self.resolved.asked.host.to_string(),
+            distribution_domain_name: self.resolved.requested_url.host.to_string(),
             distribution_id: match site.cloudfront_headers {
                 true => model::cloudfront::distribution_id(&site.name),
                 false => site.name.to_string(),
@@ -223,7 +224,7 @@ impl FunctionInput {
             event: function::event(&occasion, self.viewer.clone()),
             request: self.request.to_text(),
             response: response.map(FunctionResponse::to_text).unwrap_or_default(),
-            query: self.resolved.asked.path.query().map(str::to_owned),
+            query: self.resolved.requested_url.path.query().map(str::to_owned),
             date: edge.world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default(),
         };
         drop(state);

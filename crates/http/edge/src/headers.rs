@@ -66,8 +66,8 @@ pub(crate) fn ignore_own_origin(
     let ViewerRequest { resolved, headers, scheme, .. } = request;
     let files = &resolved.distribution.versioned_files;
     if files.is_on()
-        && versioned::has_own_origin(headers, *scheme, &resolved.asked.host)
-        && versioned::may_be_versioned(files, &resolved.kept.path)
+        && versioned::has_own_origin(headers, *scheme, &resolved.requested_url.host)
+        && versioned::may_be_versioned(files, &resolved.stored_url.path)
     {
         sent.extend(headers.remove(ORIGIN).map(|line| (ORIGIN, line)));
     }

@@ -35,13 +35,14 @@ pub(crate) struct Source {
 /// The source of `request`, if that is for `/_next/image`.
 #[inline]
 pub(crate) fn source(request: &ViewerRequest) -> Result<Option<Box<Source>>, Refusal> {
-    let Resolved { distribution, asked, .. } = &request.resolved;
-    let Some(url) = policy::image::nextjs_url(&asked.path) else { return Ok(None) };
+    let Resolved { distribution, requested_url, .. } = &request.resolved;
+    let Some(url) = policy::image::nextjs_url(&requested_url.path) else { return Ok(None) };
     let target = url.source.unwrap_or_default();
     let path = Path::parse(&target).ok().filter(|it| policy::image::nextjs_url(it).is_none());
     let path = path.filter(|it| !it.as_str().starts_with("/_next/image"));
     let path = path.ok_or_else(|| bad_request("the parameter url must be the path of an image"))?;
-    let source = Attributes { path: policy::asked(distribution, path), ..Attributes::clone(asked) };
+    let source =
+        Attributes { path: policy::asked(distribution, path), ..Attributes::clone(requested_url) };
     let is_answered =
         url.is_exact && distribution.nextjs_images.unwrap_or_else(|| !may_be_proxied(request));
     let resolved = Resolved::of(distribution.clone(), Arc::new(source));
@@ -65,21 +66,21 @@ pub(crate) fn go_on_with(
     if !request.is_cacheable_method() {
         return Err(Refusal::Denied(Denied::Method(Methods::Reading)));
     }
-    let Resolved { distribution, asked, .. } = &request.resolved;
+    let Resolved { distribution, requested_url, .. } = &request.resolved;
     // A rule may redirect before the step that reads them.
     let parsed = distribution
         .images
         .settings()
-        .and_then(|it| policy::image::parse(it, &asked.path, &request.headers).ok());
+        .and_then(|it| policy::image::parse(it, &requested_url.path, &request.headers).ok());
     let wanted = parsed.map(|(wanted, _)| wanted).unwrap_or_default();
-    request.nextjs_url = Some(asked.path.clone());
+    request.nextjs_url = Some(requested_url.path.clone());
     request.resolved = resolved;
     request.sent.target = target;
     // The type of a multipart body does not say what it has.
     request.headers.remove(RANGE);
-    account.explain(|| format!("goes on with {}", request.resolved.asked.path));
+    account.explain(|| format!("goes on with {}", request.resolved.requested_url.path));
     account.target = Some(request.resolved.target());
-    if request.resolved.asked.path.query().is_some() {
+    if request.resolved.requested_url.path.query().is_some() {
         // Logs would not find a token in its encoded form.
         account.note_path(&request.resolved);
     }
@@ -93,7 +94,7 @@ pub(crate) fn take_parameters(
     account: &mut Account,
 ) -> Result<Option<ImagePlan>, Refusal> {
     let ViewerRequest { resolved, nextjs_url, headers, sent, .. } = request;
-    let path = &resolved.asked.path;
+    let path = &resolved.requested_url.path;
     let applies = |it: &&_| {
         nextjs_url.is_some()
             || policy::image::is_image(it, path)
@@ -117,7 +118,7 @@ pub(crate) fn take_parameters(
     }
     if let Some(transform) = wanted.transform {
         account.explain(|| describe(transform));
-        if let Some(size) = policy::image::size_url(&resolved.kept.path, transform) {
+        if let Some(size) = policy::image::size_url(&resolved.stored_url.path, transform) {
             *resolved = resolved.with_other_urls([size]);
         }
     }

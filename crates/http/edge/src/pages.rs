@@ -72,7 +72,7 @@ impl Pages {
             return;
         }
         let ViewerRequest { scheme, port, .. } = *request;
-        let base = Base { scheme, host: request.resolved.asked.host.clone(), port };
+        let base = Base { scheme, host: request.resolved.requested_url.host.clone(), port };
         let mut all = lock(&self.0);
         let site = all.entry(request.site().name.clone()).or_default();
         match site.bases.iter().position(|it| *it == base) {

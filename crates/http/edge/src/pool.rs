@@ -42,7 +42,7 @@ pub(crate) fn choose(world: &World, request: &mut ViewerRequest) -> Option<PoolC
     let mark = serve::origin::member_for(world, resolved, own, party, *scheme == Scheme::Https)?;
     headers.metadata.pool_member = Some(mark);
     let may_have_one =
-        present.is_none() && pool::may_be_withheld(*scheme, &resolved.asked.host, headers);
+        present.is_none() && pool::may_be_withheld(*scheme, &resolved.requested_url.host, headers);
     (!may_have_one).then_some(PoolCookie { name, present, chosen: mark, is_own: own == Some(mark) })
 }
 

@@ -48,8 +48,8 @@ pub(crate) fn next(edge: &Arc<Edge>, request: &CacheRequest) {
 fn request_after(edge: &Arc<Edge>, request: &CacheRequest) -> Option<Box<CacheRequest>> {
     // Players that seek in one large file do not want another.
     let is_whole = request.headers.get(RANGE).is_none_or(|range| range == "bytes=0-");
-    let is_wanted = is_whole && request.asked == Method::GET;
-    let path = prefetch::next(&request.resolved.asked.path).filter(|_| is_wanted)?;
+    let is_wanted = is_whole && request.method == Method::GET;
+    let path = prefetch::next(&request.resolved.requested_url.path).filter(|_| is_wanted)?;
     let scheme = if policy::came_with_tls(&request.headers) { Scheme::Https } else { Scheme::Http };
     let mut next = ViewerRequest::internal(Kind::Prefetch, request.resolved.beside(path)?, scheme);
     next.allowed_io = &[];

@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The dialect of `request`, if it is a purge; an error if its sender may not purge.
 pub(crate) fn recognize(request: &ViewerRequest) -> Result<Option<Dialect>, Refusal> {
-    let line = (&request.method, &request.resolved.asked.path);
+    let line = (&request.method, &request.resolved.requested_url.path);
     let dialect = policy::purge::dialect(request.site(), line, &request.headers);
     dialect.map(|dialect| authorize(request).map(|()| dialect)).transpose()
 }
@@ -120,7 +120,7 @@ async fn read(
     let (state, distribution) = (world.ledger.state(), &*resolved.distribution);
     let is_alias =
         &|host: &Host| state.distribution_for(host).is_some_and(|it| it.name == distribution.name);
-    let (host, target) = (&resolved.asked.host, &sent.target);
+    let (host, target) = (&resolved.requested_url.host, &sent.target);
     Request { distribution, is_alias, host, target, headers: &headers, body: &body }.read(dialect)
 }
 

@@ -187,7 +187,7 @@ impl ViewerRequest {
     pub(crate) fn url_of(&self, other: &OtherBehavior) -> Path {
         let earlier =
             self.resolved.viewer_path().filter(|_| other.relation == Relation::BeforeRewrite);
-        other.path.with_query(earlier.unwrap_or(&self.resolved.asked.path).query())
+        other.path.with_query(earlier.unwrap_or(&self.resolved.requested_url.path).query())
     }
 
     /// The behaviors whose limits for methods and bodies hold, its own last.
@@ -285,7 +285,7 @@ impl ViewerRequest {
                 Consistency::Unconfirmed | Consistency::Changed => CacheBypass::All,
             },
             interim: self.interim.clone(),
-            asked: self.method.clone(),
+            method: self.method.clone(),
             slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
             coding,
             dictionary: self.dictionary.clone(),

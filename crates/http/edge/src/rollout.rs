@@ -55,7 +55,7 @@ pub(crate) fn choose(world: &World, request: &mut ViewerRequest, account: &mut A
     let version = if side == Side::Current { "the current version" } else { "the candidate" };
     account.explain(|| format!("{} gives it {version} on {}", rollout.id, world.name));
     if side != Side::Current {
-        request.resolved = Resolved::of(candidate.clone(), request.resolved.asked.clone());
+        request.resolved = Resolved::of(candidate.clone(), request.resolved.requested_url.clone());
         account.target = Some(request.resolved.target());
     }
 }

@@ -81,7 +81,7 @@ fn variables(
     let id = account.request_id.as_ref().and_then(|id| id.to_str().ok());
     Arc::new(Variables {
         address: viewer.address(),
-        host: request.resolved.asked.host.clone(),
+        host: request.resolved.requested_url.host.clone(),
         scheme: request.scheme,
         country: uses(Variable::Country)
             .then(|| edge.ports.countries.of(viewer.address()))
@@ -143,7 +143,7 @@ impl Rules {
         let is_fragment = request.kind == Kind::Fragment;
         Rules {
             distribution: request.resolved.distribution.clone(),
-            path: request.resolved.asked.path.clone(),
+            path: request.resolved.requested_url.path.clone(),
             is_fragment,
             is_known: is_fragment,
             is_unknown: false,
@@ -364,14 +364,15 @@ impl Rules {
 /// The request for `resolved` after a rule has rewritten it to `path`.
 pub(crate) fn rewrite(resolved: &Resolved, path: Path) -> Resolved {
     let path = policy::asked(&resolved.distribution, path);
-    let asked = Attributes { path, ..resolved.asked.as_ref().clone() };
+    let asked = Attributes { path, ..resolved.requested_url.as_ref().clone() };
     Resolved::of(resolved.distribution.clone(), Arc::new(asked)).rewritten_from(resolved)
 }
 
 /// `request` as rules see it.
 pub(crate) fn request_of(request: &ViewerRequest, viewer: Viewer) -> Request<'_> {
     let ViewerRequest { method, scheme, port, headers, resolved, .. } = request;
-    let (distribution, Attributes { host, path, .. }) = (&*resolved.distribution, &*resolved.asked);
+    let (distribution, Attributes { host, path, .. }) =
+        (&*resolved.distribution, &*resolved.requested_url);
     Request {
         distribution,
         method,

@@ -126,6 +126,6 @@ fn may_guard_page(request: &ViewerRequest) -> bool {
 /// A number that viewers cannot choose. It decides which responses contain their timing.
 fn timing_draw(request: &ViewerRequest, account: &Account) -> u64 {
     let nanos = account.began.since_start().as_nanos().to_le_bytes();
-    let path = request.resolved.asked.path.as_str().as_bytes();
+    let path = request.resolved.requested_url.path.as_str().as_bytes();
     CacheKey::of(&[b"timing", path, &nanos]).ring_point()
 }

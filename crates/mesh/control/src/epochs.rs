@@ -23,13 +23,13 @@ use marks::Marks;
 
 /// How one copy is affected by the purges that this node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Standing {
+pub enum PurgeStatus {
     /// No purge covers it.
-    Good,
+    None,
     /// A soft purge covers it: the copy is stale and must be revalidated.
-    Softened,
+    Soft,
     /// A hard purge covers it: the copy must never be served again.
-    Old,
+    Hard,
 }
 
 /// The log positions at which each part of a distribution's content was last purged.
@@ -90,13 +90,13 @@ impl Epochs {
     }
 
     /// How a copy is affected that was fetched as of the position `as_of`.
-    pub fn standing(&self, names: &Names<'_>, as_of: LogPosition) -> Standing {
+    pub fn purge_status(&self, names: &Names<'_>, as_of: LogPosition) -> PurgeStatus {
         if self.hard.covers(names, as_of) {
-            Standing::Old
+            PurgeStatus::Hard
         } else if self.soft.covers(names, as_of) {
-            Standing::Softened
+            PurgeStatus::Soft
         } else {
-            Standing::Good
+            PurgeStatus::None
         }
     }
 }

@@ -42,7 +42,7 @@ pub use document::Unreadable;
 pub use document::any::VersionedDocument;
 pub use document::json::{document_from_json, document_to_json, from_json};
 pub use document::outline::{Outline, Outlines};
-pub use epochs::{Epochs, Names, Purged, Standing};
+pub use epochs::{Epochs, Names, PurgeStatus, Purged};
 pub use invites::{Digest, Invitation, Invited};
 pub use lease::{Holder, Holders, Known, Lease, Office, Token};
 pub use pending::Pending;

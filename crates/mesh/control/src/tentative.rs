@@ -9,7 +9,7 @@ use std::time::Duration;
 use imbl::OrdMap;
 use model::{Attributes, DistributionName, Effect, Invalidation, Moment, Secret, Tags};
 
-use crate::epochs::{Names, Purged, Standing};
+use crate::epochs::{Names, PurgeStatus, Purged};
 
 /// How long a purge is remembered at least; by then the log has long delivered it.
 const LIFE: Duration = Duration::from_secs(15);
@@ -65,13 +65,18 @@ impl Tentative {
 
     /// How these purges affect a copy fetched at `fetched_at`. Costs one comparison if there was no
     /// purge since.
-    pub fn standing(&self, attributes: &Attributes, tags: &Tags, fetched_at: Moment) -> Standing {
+    pub fn purge_status(
+        &self,
+        attributes: &Attributes,
+        tags: &Tags,
+        fetched_at: Moment,
+    ) -> PurgeStatus {
         if fetched_at >= self.newest {
-            return Standing::Good;
+            return PurgeStatus::None;
         }
         let known = [&self.young, &self.old].map(|heard| heard.get(&attributes.distribution));
         if known.iter().all(Option::is_none) {
-            return Standing::Good;
+            return PurgeStatus::None;
         }
         let names = Names::of(&self.secret, attributes, tags);
         let covered = |effect: usize| {
@@ -79,11 +84,11 @@ impl Tentative {
             known.any(|purged| purged[effect].covers(&names, fetched_at))
         };
         if covered(0) {
-            Standing::Old
+            PurgeStatus::Hard
         } else if covered(1) {
-            Standing::Softened
+            PurgeStatus::Soft
         } else {
-            Standing::Good
+            PurgeStatus::None
         }
     }
 }
@@ -103,13 +108,13 @@ mod tests {
         Invalidation { distribution: "shop".parse().unwrap(), scopes, effect }
     }
 
-    fn standing(heard: &Tentative, path: &str, fetched: u64) -> Standing {
+    fn purge_status(heard: &Tentative, path: &str, fetched: u64) -> PurgeStatus {
         let attributes = Attributes {
             distribution: "shop".parse().unwrap(),
             host: Host::parse("x").unwrap(),
             path: Path::parse(path).unwrap(),
         };
-        heard.standing(&attributes, &Tags::NONE, second(fetched))
+        heard.purge_status(&attributes, &Tags::NONE, second(fetched))
     }
 
     #[test]
@@ -117,10 +122,10 @@ mod tests {
         let mut heard = Tentative::default();
         heard.note(&Secret::default(), &purge("/a", Effect::Hard), second(100));
         heard.note(&Secret::default(), &purge("/b", Effect::Soft), second(101));
-        assert_eq!(standing(&heard, "/a", 99), Standing::Old);
-        assert_eq!(standing(&heard, "/a", 100), Standing::Good);
-        assert_eq!(standing(&heard, "/b", 100), Standing::Softened);
-        assert_eq!(standing(&heard, "/c", 99), Standing::Good);
+        assert_eq!(purge_status(&heard, "/a", 99), PurgeStatus::Hard);
+        assert_eq!(purge_status(&heard, "/a", 100), PurgeStatus::None);
+        assert_eq!(purge_status(&heard, "/b", 100), PurgeStatus::Soft);
+        assert_eq!(purge_status(&heard, "/c", 99), PurgeStatus::None);
     }
 
     fn bulk(distribution: &str, urls: usize) -> Invalidation {
@@ -139,8 +144,8 @@ mod tests {
             for purge in before.iter().chain(&last) {
                 heard.note(&Secret::default(), purge, second(100));
             }
-            let standings = ["/at", "/above", "/other"].map(|path| standing(&heard, path, 99));
-            assert_eq!(standings, [Standing::Old, Standing::Good, Standing::Good]);
+            let statuses = ["/at", "/above", "/other"].map(|path| purge_status(&heard, path, 99));
+            assert_eq!(statuses, [PurgeStatus::Hard, PurgeStatus::None, PurgeStatus::None]);
         }
     }
 
@@ -149,9 +154,9 @@ mod tests {
         let mut heard = Tentative::default();
         heard.note(&Secret::default(), &purge("/a", Effect::Hard), second(100));
         heard.note(&Secret::default(), &purge("/b", Effect::Hard), second(116));
-        assert_eq!(standing(&heard, "/a", 99), Standing::Old);
+        assert_eq!(purge_status(&heard, "/a", 99), PurgeStatus::Hard);
         heard.note(&Secret::default(), &purge("/c", Effect::Hard), second(140));
-        assert_eq!(standing(&heard, "/a", 99), Standing::Good);
-        assert_eq!(standing(&heard, "/b", 99), Standing::Old);
+        assert_eq!(purge_status(&heard, "/a", 99), PurgeStatus::None);
+        assert_eq!(purge_status(&heard, "/b", 99), PurgeStatus::Hard);
     }
 }

@@ -178,7 +178,7 @@ impl Services {
             ledger: Arc::new(Ledger(follow.clone())),
             journal: journal.clone(),
             fills: cache::fills(config),
-            standings: standings(config, foundation),
+            health: health(config, foundation),
             flights: Flights::default(),
             ask_self: serve::peer::answer_self,
             limiter: Default::default(),
@@ -423,17 +423,17 @@ fn origins(config: &Config, admin: SocketAddr, relay: Arc<Relay>) -> anyhow::Res
 }
 
 /// A node that the log on its disk does not list has no share of any origin yet.
-fn standings(config: &Config, foundation: &Foundation) -> serve::Standings {
+fn health(config: &Config, foundation: &Foundation) -> serve::HealthTable {
     let Foundation { me, replica, papers, .. } = foundation;
     // The roster does not say when a node has joined, but its certificate does.
     let age = Machine.wall().duration_since(papers.credentials().validity().from);
     let is_recent = !config.bootstrap && age.unwrap_or_default().as_secs() < 86_400;
     match replica.state().member(&me.name) {
         Some(listed) if listed.instance == me.instance && is_recent => {
-            serve::Standings::of_recent_member()
+            serve::HealthTable::of_recent_member()
         }
-        Some(listed) if listed.instance == me.instance => serve::Standings::default(),
-        Some(_) | None => serve::Standings::of_newcomer(),
+        Some(listed) if listed.instance == me.instance => serve::HealthTable::default(),
+        Some(_) | None => serve::HealthTable::of_newcomer(),
     }
 }
 

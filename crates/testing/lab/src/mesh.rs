@@ -23,7 +23,7 @@ use model::{
 };
 use placement::{View, Weights};
 use ports::{Account, Entry, Mesh};
-use serve::{Standings, World};
+use serve::{HealthTable, World};
 use wire::exchange::{Answer, Mode, Question};
 
 use crate::node::{NodeParts, node};
@@ -125,7 +125,7 @@ impl Lab {
             ledger: facts.clone(),
             journal: notes.clone(),
             encoders: Some(Arc::new(Capitals)),
-            standings: Standings::default(),
+            health: HealthTable::default(),
             retained_bytes_max,
         };
         let edge = node(member, parts);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use edge::Edge;
 use model::Member;
-use serve::{Fills, Standings, World};
+use serve::{Fills, HealthTable, World};
 
 use crate::credentials::GoodCredentials;
 use crate::functions::RequiredHeader;
@@ -33,7 +33,7 @@ pub struct NodeParts {
     /// Compression, if there is any.
     pub encoders: Option<Arc<dyn ports::Encoders>>,
     /// What it knows of origins at its start.
-    pub standings: Standings,
+    pub health: HealthTable,
     /// How many bytes of arriving bodies it can collect.
     pub retained_bytes_max: u64,
 }
@@ -50,7 +50,7 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
         peers: parts.peers,
         ask_self: serve::peer::answer_self,
         origins: serve::OriginClient::new(parts.origins),
-        standings: parts.standings,
+        health: parts.health,
         members: parts.members,
         ledger: parts.ledger,
         journal: parts.journal,

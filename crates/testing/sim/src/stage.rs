@@ -325,7 +325,7 @@ impl Stage {
             ledger: dress.ledger(&follow),
             journal: Arc::new(dress.journal(setting.clone())),
             encoders: (scenario.profile == Profile::Deploys).then(|| Arc::new(lab::Capitals) as _),
-            standings: self.standings(node, &follow),
+            health: self.health(node, &follow),
             retained_bytes_max: 4 * OBJECT_BYTES_MAX,
         };
         let edge = lab::node(&member, parts);
@@ -339,11 +339,11 @@ impl Stage {
     }
 
     /// A node that joins a running mesh has no share of any origin yet.
-    fn standings(&self, node: usize, follow: &Follow) -> serve::Standings {
+    fn health(&self, node: usize, follow: &Follow) -> serve::HealthTable {
         let is_member = follow.replica.state().member(self.setting.name(node)).is_some();
         match self.disks[node].are_new.load(Ordering::Relaxed) && !is_member {
-            true => serve::Standings::of_newcomer(),
-            false => serve::Standings::default(),
+            true => serve::HealthTable::of_newcomer(),
+            false => serve::HealthTable::default(),
         }
     }
 

@@ -11,7 +11,7 @@ mod figures;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use control::{CommandId, Standing};
+use control::{CommandId, PurgeStatus};
 use model::{Attributes, Glob, LogPosition, Path, Scope};
 
 pub use figures::{CutOff, Figures, Measured, percentile};
@@ -246,9 +246,9 @@ fn note(
     let state = process.follow.replica.state();
     let (attributes, tags) = (&page.attributes, page.tags());
     if node.in_effect.is_none() {
-        let tentative = process.follow.tentative().standing(attributes, &tags, node.moment);
-        let applied = state.standing(attributes, &tags, node.applied);
-        if tentative.max(applied) == Standing::Old {
+        let tentative = process.follow.tentative().purge_status(attributes, &tags, node.moment);
+        let applied = state.purge_status(attributes, &tags, node.applied);
+        if tentative.max(applied) == PurgeStatus::Hard {
             node.in_effect = Some(took);
         }
     }

@@ -3,7 +3,7 @@
 use std::iter;
 use std::sync::Arc;
 
-use control::Standing;
+use control::PurgeStatus;
 use http::header::ETAG;
 use model::{Attributes, CacheKey, Host, Object, Path};
 use ports::resolved::Resolved;
@@ -25,7 +25,7 @@ pub fn stored_as(world: &World, host: &Host, path: Path) -> Urls {
             let path = policy::asked(distribution, path);
             let asked =
                 Attributes { distribution: distribution.name.clone(), host: host.clone(), path };
-            let kept = Resolved::of(distribution.clone(), Arc::new(asked)).kept;
+            let kept = Resolved::of(distribution.clone(), Arc::new(asked)).stored_url;
             (kept.host.clone(), kept.path.clone())
         }
     };
@@ -73,7 +73,7 @@ pub fn describe(
         return None;
     }
     let state = world.ledger.state();
-    let standing = all().map(|url| state.standing(url, tags, head.as_of)).max()?;
+    let status = all().map(|url| state.purge_status(url, tags, head.as_of)).max()?;
     let last_purge = all().map(|url| state.last_hard_purge(url, tags)).max();
     let age = head.age_at(world.host.now());
     let kind = match entry {
@@ -99,8 +99,8 @@ pub fn describe(
         etag: String::from_utf8_lossy(head.headers.get(&ETAG).unwrap_or_default()).into_owned(),
         tags: tags.marks().len() as u32,
         as_of: head.as_of,
-        is_softened: standing == Standing::Softened,
-        purged: last_purge.filter(|_| standing == Standing::Old),
+        is_softened: status == PurgeStatus::Soft,
+        purged: last_purge.filter(|_| status == PurgeStatus::Hard),
     };
     Some((held, caching::tag_names(&head.headers.unpack())))
 }

@@ -53,5 +53,5 @@ pub(crate) fn suits(request: &CacheRequest, entry: &Entry) -> bool {
     let lacks_cors = request.headers.contains_key(ORIGIN)
         && caching::vary(&response).into_fields().contains(&ORIGIN)
         && !allows_any_origin(&response);
-    *object.attributes == *request.resolved.kept && !lacks_cors
+    *object.attributes == *request.resolved.stored_url && !lacks_cors
 }

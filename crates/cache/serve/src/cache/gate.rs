@@ -15,7 +15,7 @@ mod softened;
 use std::sync::Arc;
 use std::time::Duration;
 
-use control::Standing;
+use control::PurgeStatus;
 use http::header::AGE;
 use model::limits::{CONFIRM, UNHEARD_MAX};
 use model::object::Head;
@@ -24,8 +24,8 @@ use ports::entry::proof::Proof;
 use ports::resolved::Resolved;
 use ports::{CachedResponse, Derived, Entry, Knowledge};
 
+use crate::buffer::{FillBuffer, FillHead, Provenance};
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
-use crate::fill::{Fill, Opening, Provenance};
 use crate::manifest::Manifest;
 use crate::world::World;
 
@@ -91,12 +91,12 @@ pub(crate) fn vouches_for(world: &World, resolved: &Resolved, dictionary: &Entry
     let known = world.ledger.knowledge();
     let Some(CachedResponse { object, born_at, .. }) = dictionary.copy() else { return false };
     let is_good = |url: &Arc<Attributes>| {
-        let standing = known.state.standing(url, &object.tags, object.head.as_of);
-        let heard = known.unsettled().map(|it| it.standing(url, &object.tags, *born_at));
-        standing == Standing::Good && heard.is_none_or(|it| it == Standing::Good)
+        let status = known.state.purge_status(url, &object.tags, object.head.as_of);
+        let heard = known.unsettled().map(|it| it.purge_status(url, &object.tags, *born_at));
+        status == PurgeStatus::None && heard.is_none_or(|it| it == PurgeStatus::None)
     };
     is_fresh(&known, world.host.now(), Consistency::Leased)
-        && resolved.other_urls().chain([&resolved.kept, &object.attributes]).all(is_good)
+        && resolved.other_urls().chain([&resolved.stored_url, &object.attributes]).all(is_good)
         && dictionary.other_urls().iter().all(is_good)
 }
 
@@ -123,11 +123,11 @@ impl<'a> Judge<'a> {
     pub(crate) async fn of_arrival(
         world: &'a World,
         request: &'a CacheRequest,
-        opening: &Opening,
+        fill_head: &FillHead,
     ) -> Judge<'a> {
         let asked_at = {
             let judge = Judge::new(world, request);
-            let is_late = judge.is_spent(Proof::of(&opening.head)) && !opening.is_private();
+            let is_late = judge.is_spent(Proof::of(&fill_head.head)) && !fill_head.is_private();
             if !is_late || !judge.needs_proof() {
                 return judge;
             }
@@ -176,12 +176,12 @@ impl<'a> Judge<'a> {
     /// What may be done with `copy`. This compares log positions, times and the last tentative
     /// purge; purges are only looked up if the log has grown since the last check.
     pub(crate) fn copy(&self, copy: &CachedResponse) -> Gate {
-        let standing = self.standing_of(copy);
-        if standing == Standing::Old {
+        let status = self.purge_status(copy);
+        if status == PurgeStatus::Hard {
             return Gate::Old;
         }
         // The origin cannot confirm a file that it has lost (R31).
-        if copy.object.tags.is_kept() && standing == Standing::Softened {
+        if copy.object.tags.is_kept() && status == PurgeStatus::Soft {
             return Gate::Old;
         } else if copy.object.tags.is_kept() && !self.is_vouched_for() {
             return Gate::Unproven;
@@ -196,15 +196,15 @@ impl<'a> Judge<'a> {
             return Gate::Unproven;
         }
         let permit = self.permit(self.applied().max(copy.object.head.as_of), proof);
-        match standing {
-            Standing::Good | Standing::Old => Gate::Serve(permit),
-            Standing::Softened => Gate::Softened(permit, self.now.since(self.softened_since(copy))),
+        match status {
+            PurgeStatus::None | PurgeStatus::Hard => Gate::Serve(permit),
+            PurgeStatus::Soft => Gate::Softened(permit, self.now.since(self.softened_since(copy))),
         }
     }
 
     /// Whether purges cover a slice. Its manifest decides whether it may be served.
-    pub(crate) fn slice(&self, slice: &CachedResponse) -> Standing {
-        self.standing_of(slice)
+    pub(crate) fn slice(&self, slice: &CachedResponse) -> PurgeStatus {
+        self.purge_status(slice)
     }
 
     /// Whether no hard purge covers a derived object. Its inputs decide the rest (rule R16).
@@ -212,39 +212,42 @@ impl<'a> Judge<'a> {
         let CachedResponse { object, checked, born_at, .. } = copy;
         let reached = checked.reached();
         let is_purged = |url: &Arc<Attributes>| {
-            let heard = self.known.unsettled().map(|it| it.standing(url, &object.tags, *born_at));
-            heard == Some(Standing::Old)
+            let heard =
+                self.known.unsettled().map(|it| it.purge_status(url, &object.tags, *born_at));
+            heard == Some(PurgeStatus::Hard)
                 || reached < self.applied()
-                    && self.known.state.standing(url, &object.tags, reached) == Standing::Old
+                    && self.known.state.purge_status(url, &object.tags, reached)
+                        == PurgeStatus::Hard
         };
-        !other_urls.iter().any(is_purged) && self.standing_of(copy) != Standing::Old
+        !other_urls.iter().any(is_purged) && self.purge_status(copy) != PurgeStatus::Hard
     }
 
-    fn standing_of(&self, copy: &CachedResponse) -> Standing {
+    fn purge_status(&self, copy: &CachedResponse) -> PurgeStatus {
         let CachedResponse { object, checked, born_at, .. } = copy;
         let (attributes, tags) = (&object.attributes, &object.tags);
         let (applied, reached) = (self.applied(), checked.reached());
-        let mut standing = Standing::Good;
+        let mut status = PurgeStatus::None;
         if reached < applied {
-            standing = self.known.state.standing(attributes, tags, reached);
-            if standing == Standing::Good {
+            status = self.known.state.purge_status(attributes, tags, reached);
+            if status == PurgeStatus::None {
                 checked.raise(applied);
             }
         }
         let as_of = object.head.as_of;
         let unsettled = self.known.unsettled();
         let heard = |attributes: &Attributes, tags| {
-            unsettled.map_or(Standing::Good, |heard| heard.standing(attributes, tags, *born_at))
+            unsettled
+                .map_or(PurgeStatus::None, |heard| heard.purge_status(attributes, tags, *born_at))
         };
         let of = |asked: &Attributes| {
-            self.known.state.standing(asked, tags, as_of).max(heard(asked, tags))
+            self.known.state.purge_status(asked, tags, as_of).max(heard(asked, tags))
         };
-        standing.max(heard(attributes, tags)).max(self.request.asked_standing(of))
+        status.max(heard(attributes, tags)).max(self.request.status_of_other_urls(of))
     }
 
     /// Whether the request may wait for `fill` (rule R4): no known purge covers its response, and
     /// it began late enough for this request.
-    pub(crate) fn lets_join(&self, fill: &Fill) -> bool {
+    pub(crate) fn lets_join(&self, fill: &FillBuffer) -> bool {
         match self.request.bypass {
             CacheBypass::All => {
                 fill.bypass == CacheBypass::All && fill.began_at >= self.request.arrived_at
@@ -258,8 +261,8 @@ impl<'a> Judge<'a> {
     /// Whether the request may read content of a fetch that another one began at `began_at`.
     pub(crate) fn lets_read(&self, origin: &Provenance, began_at: Moment) -> bool {
         let tentative = &self.known.tentative;
-        let tentative = self.request.tentative_standing(tentative, &origin.tags, began_at);
-        tentative == Standing::Good
+        let tentative = self.request.tentative_status(tentative, &origin.tags, began_at);
+        tentative == PurgeStatus::None
             && self.is_current(origin.as_of, &origin.tags)
             && self.accepts(origin.proof)
     }
@@ -267,7 +270,7 @@ impl<'a> Judge<'a> {
     /// Whether the request waits until `fill`, which began too early to answer it, has its
     /// response. The next fetch then answers all waiting requests, instead of one fetch for each
     /// (R4).
-    pub(crate) fn waits_behind(&self, fill: &Fill) -> bool {
+    pub(crate) fn waits_behind(&self, fill: &FillBuffer) -> bool {
         let may_rest_on_nothing = !self.is_vouched_for() && self.head_start().is_zero();
         let is_as_far = self.request.bypass != CacheBypass::All || fill.bypass == CacheBypass::All;
         let origin = fill.provenance();
@@ -299,29 +302,29 @@ impl<'a> Judge<'a> {
 
     /// Whether no known purge, not even a soft one, covers content that reflects `as_of`.
     pub(crate) fn is_good(&self, as_of: LogPosition, tags: &Tags) -> bool {
-        self.request.standing(&self.known.state, tags, as_of) == Standing::Good
+        self.request.purge_status(&self.known.state, tags, as_of) == PurgeStatus::None
     }
 
     /// What may be done with the response of `fill`. A tentative purge does not affect requests
     /// that were already waiting when this node heard of it.
-    pub(crate) fn arrival(&self, fill: &Fill, opening: &Opening) -> Arrival {
-        let Opening { head, tags, .. } = opening;
+    pub(crate) fn arrival(&self, fill: &FillBuffer, fill_head: &FillHead) -> Arrival {
+        let FillHead { head, tags, .. } = fill_head;
         let proof = Proof::of(head);
-        if opening.is_private() {
+        if fill_head.is_private() {
             return Arrival::Admitted(ServePermit { is_private: true, ..self.exception(proof) });
         }
         if tags.is_kept() && !self.is_vouched_for() {
             return Arrival::FromBefore;
         }
-        let asked_anew = opening.bypass != CacheBypass::None;
+        let asked_anew = fill_head.bypass != CacheBypass::None;
         let is_anew = asked_anew && fill.began_at >= self.request.arrived_at;
         if self.was_heard_of_between(tags, fill.began_at) {
             return Arrival::Overtaken;
         }
         // The tier that has the copy knows for how long a soft purge has covered it (R20).
-        let is_softened = opening.is_stale
+        let is_softened = fill_head.is_stale
             && !tags.is_kept()
-            && self.request.standing(&self.known.state, tags, head.as_of) == Standing::Softened;
+            && self.request.purge_status(&self.known.state, tags, head.as_of) == PurgeStatus::Soft;
         if !is_softened && !self.is_current(head.as_of, tags) {
             let raced = !self.is_good(fill.started.as_of, tags);
             return match (is_anew, raced) {
@@ -351,8 +354,8 @@ impl<'a> Judge<'a> {
     /// arrived. It was not noticed when the request joined, since the tags were not known yet.
     fn was_heard_of_between(&self, tags: &Tags, began_at: Moment) -> bool {
         let tentative = &self.known.tentative;
-        let since = |moment| self.request.tentative_standing(tentative, tags, moment);
-        since(began_at) != Standing::Good && since(self.request.arrived_at) == Standing::Good
+        let since = |moment| self.request.tentative_status(tentative, tags, moment);
+        since(began_at) != PurgeStatus::None && since(self.request.arrived_at) == PurgeStatus::None
     }
 
     /// The permit for a response that was requested from the origin after the request arrived, but
@@ -473,8 +476,8 @@ impl<'a> Judge<'a> {
         born_at: Moment,
         is_stale: bool,
     ) -> bool {
-        let standing = self.request.standing(&self.known.state, tags, as_of);
-        let tentative = self.request.tentative_standing(&self.known.tentative, tags, born_at);
-        standing.max(tentative) != Standing::Old && (!is_stale || standing == Standing::Good)
+        let status = self.request.purge_status(&self.known.state, tags, as_of);
+        let tentative = self.request.tentative_status(&self.known.tentative, tags, born_at);
+        status.max(tentative) != PurgeStatus::Hard && (!is_stale || status == PurgeStatus::None)
     }
 }

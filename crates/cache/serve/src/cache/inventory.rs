@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use control::{Names, Standing, State};
+use control::{Names, PurgeStatus, State};
 use http::header::ETAG;
 use model::{
     Attributes, CacheKey, DistributionName, Invalidation, LogPosition, Object, RequestHeaders, Tags,
@@ -68,7 +68,8 @@ impl Search {
     pub fn count_entry(&self, state: &State, entry: &Entry) -> Option<(u64, u64, bool)> {
         let copy = entry.copy().filter(|copy| self.covers(state, copy))?;
         let Object { attributes, tags, head, .. } = &copy.object;
-        let is_gone = self.is_done && state.standing(attributes, tags, head.as_of) == Standing::Old;
+        let is_gone =
+            self.is_done && state.purge_status(attributes, tags, head.as_of) == PurgeStatus::Hard;
         Some((entry.is_object().into(), entry.content_bytes(), is_gone))
     }
 
@@ -80,7 +81,8 @@ impl Search {
         };
         attributes.distribution == self.distribution
             && (is_named(attributes) || rewritten::urls(&copy.object).any(|url| is_named(&url)))
-            && (self.is_done || state.standing(attributes, tags, head.as_of) != Standing::Old)
+            && (self.is_done
+                || state.purge_status(attributes, tags, head.as_of) != PurgeStatus::Hard)
     }
 }
 
@@ -113,7 +115,7 @@ fn is_purged_in(state: &State, entry: &Entry) -> bool {
     entry.copy().is_some_and(|copy| {
         let Object { attributes, tags, head, .. } = &copy.object;
         let mut urls = entry.other_urls().iter().chain([attributes]);
-        urls.any(|url| state.standing(url, tags, head.as_of) == Standing::Old)
+        urls.any(|url| state.purge_status(url, tags, head.as_of) == PurgeStatus::Hard)
     })
 }
 

@@ -335,7 +335,7 @@ fn fields_of(entry: Option<&Entry>) -> &[HeaderName] {
 fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) -> bool {
     let policy = &request.behavior().cache_policy;
     let head = &copy.object.head;
-    *copy.object.attributes == *request.resolved.kept
+    *copy.object.attributes == *request.resolved.stored_url
         && !policy.is_disabled()
         && !(request.headers.metadata.is_background && wants_keepable(&copy.object, request))
         && (!copy.sets_cookie() || policy.set_cookie == SetCookie::Share)

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use control::Standing;
+use control::PurgeStatus;
 use model::CacheKey;
 use model::limits::RESUMED_SLICES_MIN;
 use ports::{CachedResponse, Entry};
@@ -48,7 +48,7 @@ pub(crate) fn has_download(world: &World, request: &CacheRequest, manifest: &Man
 /// that this node has missed, so then the slice needs a proof of its own (rule R14).
 pub(crate) fn is_usable(judge: &Judge<'_>, manifest: &Manifest, slice: &CachedResponse) -> bool {
     if !manifest.is_dated() {
-        return judge.slice(slice) != Standing::Old;
+        return judge.slice(slice) != PurgeStatus::Hard;
     }
     matches!(judge.copy(slice), Gate::Serve(_) | Gate::Softened(..))
         && judge.joins(manifest, slice.object.head.as_of)

@@ -99,7 +99,7 @@ impl CacheRequest {
         if is_ambiguous {
             Ranged::Whole
         } else {
-            caching::resolve(&self.asked, &self.headers, status, response, bytes)
+            caching::resolve(&self.method, &self.headers, status, response, bytes)
         }
     }
 

@@ -50,7 +50,7 @@ pub(crate) fn request_for(request: &CacheRequest, head: &Head) -> CacheRequest {
         may_pass: false,
         party: Party::NOBODY,
         interim: None,
-        asked: Method::GET,
+        method: Method::GET,
         slice: None,
         dictionary: None,
         miss_limits: None,

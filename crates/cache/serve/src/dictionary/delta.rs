@@ -16,11 +16,11 @@ use ports::body::Cut;
 use ports::{Body, DerivedKind, Encoders, Entry};
 use wire::exchange::{Answer, AnswerHead, DeltaRequest, Failure, Mode, Privacy, internal};
 
+use crate::buffer::reader::discard;
 use crate::cache_request::{CacheRequest, Purpose};
 use crate::derived::input::{self, Encoded};
 use crate::derived::{self, DELTA, DELTA_COPY};
-use crate::fetch::{Computed, ask};
-use crate::fill::reader::discard;
+use crate::fill::{Computed, ask};
 use crate::lend;
 use crate::lineage::Lineage;
 use crate::offered::Dictionary;
@@ -91,7 +91,7 @@ async fn from_owner(
 ) -> Option<Computed> {
     let new = input::read(&world, &request).await?;
     let hashes = [old.available.hash, new.hash(&world).await?];
-    let wanted = DeltaRequest { old_path: old.resolved.asked.path.clone(), hashes };
+    let wanted = DeltaRequest { old_path: old.resolved.requested_url.path.clone(), hashes };
     let (ordinary_bytes, body) = match DELTA.owner(&world, &owner_key(&request, &wanted)) {
         None => as_owner(&world, &request, wanted).await?,
         Some(owner) => {

@@ -62,11 +62,11 @@ async fn from_original(
     account.note(&original.resolved);
     let found = obtain(world, &original, &mut account).await.map_err(|it| it.failure())?;
     let bypass = match &found.form {
-        Form::Filling(opening, reader) if reader.fill().began_at >= original.arrived_at => {
-            opening.bypass
+        Form::Filling(fill_head, reader) if reader.fill().began_at >= original.arrived_at => {
+            fill_head.bypass
         }
         Form::Sliced(sliced) if sliced.is_own_fetch => {
-            sliced.opening.as_ref().map_or(CacheBypass::None, |it| it.bypass)
+            sliced.fill_head.as_ref().map_or(CacheBypass::None, |it| it.bypass)
         }
         _ => CacheBypass::None,
     };
@@ -92,7 +92,7 @@ fn original_request(world: &World, request: &CacheRequest) -> CacheRequest {
         headers,
         purpose: Purpose::Peer,
         peer: None,
-        asked: Method::GET,
+        method: Method::GET,
         arrived_at: world.host.now(),
         settles_for: Some(request.since),
         consistency: match request.consistency {

@@ -15,8 +15,8 @@ use ports::OriginError;
 use wire::limits::{Claim, Grant, LimitMessage};
 
 use crate::world::World;
+use crate::world::health::lock;
 use crate::world::limiter::Budget;
-use crate::world::standing::lock;
 
 /// Claims that may always wait for the owner, however small the budget is.
 const CLAIMS_MIN: u32 = 32;

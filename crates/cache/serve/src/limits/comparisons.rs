@@ -140,7 +140,7 @@ fn address(site: &DistributionName, party: Party) -> CacheKey {
 }
 
 fn directory(request: &CacheRequest) -> CacheKey {
-    let url = &request.resolved.kept;
+    let url = &request.resolved.stored_url;
     let (directory, _) = url.path.without_query().rsplit_once('/').unwrap_or_default();
     let parts = ["directory", request.site().as_str(), url.host.as_str(), directory];
     CacheKey::of(&parts.map(str::as_bytes))

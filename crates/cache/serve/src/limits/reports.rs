@@ -17,7 +17,7 @@ use ports::Mesh;
 use wire::limits::{Counted, Due, LimitMessage, Refused};
 
 use crate::world::World;
-use crate::world::standing::lock;
+use crate::world::health::lock;
 
 /// How long a message is assumed to take until that is measured. A time that is too long ends a
 /// refusal early; one that is too short would refuse a client below its limit.

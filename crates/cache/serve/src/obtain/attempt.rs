@@ -6,9 +6,9 @@ use std::sync::Arc;
 use model::limits::RESTARTS_MAX;
 use wire::exchange::{Failure, Mode};
 
+use crate::buffer::Absent;
+use crate::buffer::server_error::ServerError;
 use crate::cache_request::Purpose;
-use crate::fill::Absent;
-use crate::fill::server_error::ServerError;
 use crate::refusal::Refusal;
 
 /// All that changes while a request takes its states.

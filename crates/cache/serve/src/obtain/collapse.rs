@@ -8,13 +8,13 @@ use model::{CacheKey, RequestHeaders, Tier};
 use wire::exchange::Failure;
 
 use super::attempt::{Attempt, Coalescing, RetryReason};
+use crate::buffer::FillBuffer;
+use crate::buffer::reader::Reader;
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheRequest, Purpose};
-use crate::fetch::collapse::{Collapsed, Wanted};
-use crate::fetch::{Resources, object, share};
-use crate::fill::Fill;
-use crate::fill::reader::Reader;
+use crate::fill::collapse::{Collapsed, Wanted};
+use crate::fill::{Resources, object, share};
 use crate::route::Route;
 use crate::world::World;
 use crate::world::fills::FillKey;
@@ -56,8 +56,9 @@ pub(super) fn join(
     {
         return Ok(Collapsed::Join(reader));
     }
-    let may_lead = |running: Option<&Arc<Fill>>| {
-        if let Some(reader) = running.filter(|it| judge.waits_behind(it)).and_then(Fill::join) {
+    let may_lead = |running: Option<&Arc<FillBuffer>>| {
+        if let Some(reader) = running.filter(|it| judge.waits_behind(it)).and_then(FillBuffer::join)
+        {
             Err(NoFill::TooEarly(reader))
         } else if !lookup::find(world, request).is_same(found) {
             Err(NoFill::Retry(RetryReason::CacheChanged))
@@ -108,9 +109,10 @@ fn under_other_key(
     [request.key].into_iter().chain(any_coding(request, found)).chain(slots).find_map(|other| {
         let fill = world.fills.shard(&other).get(&key.with_key(other))?.clone();
         let own = Accepted::of(&request.headers);
-        let is_sure =
-            !request.has_slots(fields) || !fill.is_awaited() || Accepted::of(&fill.asked) == own;
-        let suits = variant(&fill.asked) == variant(&request.headers)
+        let is_sure = !request.has_slots(fields)
+            || !fill.is_awaited()
+            || Accepted::of(&fill.request_headers) == own;
+        let suits = variant(&fill.request_headers) == variant(&request.headers)
             && (is_sure || !attempt.has_waited_in_vain)
             && judge.lets_join(&fill);
         suits.then(|| fill.join_if(|head, key| request.selects(head, key)))?

@@ -15,12 +15,12 @@ use model::limits::{COMPARISON_WAIT, COOKIE_COMPARISON_MEMORY, HIT_FOR_MISS, OBJ
 use ports::{Account, CachedResponse, Entry};
 
 use super::collapse;
+use crate::buffer::reader::discard;
+use crate::buffer::{Brings, Sharing};
 use crate::cache::keep;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
-use crate::fetch::{Resources, object, sample};
-use crate::fill::reader::discard;
-use crate::fill::{Brings, Sharing};
+use crate::fill::{Resources, object, sample};
 use crate::limits::comparisons::{self, BACKGROUND_WAIT, ComparisonPermit, VIEWER_WAIT};
 use crate::world::World;
 use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject};
@@ -185,18 +185,18 @@ impl Job {
         let own = Box::new(request.clone());
         let reader =
             object::start(world, own, lead, &found, Some(expected.clone()), Resources::default());
-        let opening = reader.opening().await.ok()?;
-        match opening.head.status.as_u16() {
+        let fill_head = reader.fill_head().await.ok()?;
+        match fill_head.head.status.as_u16() {
             // Without a sample, nothing says that the viewer's own request would fare better.
             400 | 404 | 410 | 416 if expected.is_refresh() => drop(permit),
-            _ => permit.answered(opening.head.status),
+            _ => permit.answered(fill_head.head.status),
         }
-        let Sharing::Variant(key) = opening.sharing else { return None };
-        let lifetime = request.anonymous_terms(&opening.head).ok()?.lifetime;
+        let Sharing::Variant(key) = fill_head.sharing else { return None };
+        let lifetime = request.anonymous_terms(&fill_head.head).ok()?.lifetime;
         if expected.needs_body() {
             discard(reader.boxed(), OBJECT_BYTES_MAX).await;
             lookup::find(world, request).copy?;
-        } else if let Brings::Slices(_, Some(download)) = opening.brings.clone() {
+        } else if let Brings::Slices(_, Some(download)) = fill_head.brings.clone() {
             // A download ends with its last reader, and the waiting requests have yet to find it.
             let pause = world.host.sleep(COMPARISON_WAIT);
             world.host.spawn(pause.map(move |()| drop(download)).boxed());

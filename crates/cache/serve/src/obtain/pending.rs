@@ -12,7 +12,7 @@ use model::limits::CHANGES_WAIT;
 use crate::cache::gate;
 use crate::cache::lookup::Found;
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
-use crate::fetch::uncacheable;
+use crate::fill::uncacheable;
 use crate::world::World;
 
 /// What was `found`, unless a pending change covers it.
@@ -51,6 +51,6 @@ fn covering(
     request: &CacheRequest,
     tags: Option<&Tags>,
 ) -> Vec<BoxFuture<'static, bool>> {
-    let urls = [&request.resolved.kept].into_iter().chain(request.resolved.other_urls());
+    let urls = [&request.resolved.stored_url].into_iter().chain(request.resolved.other_urls());
     urls.filter_map(|url| world.ledger.pending_change(url, tags, CHANGES_WAIT)).collect()
 }

@@ -16,12 +16,12 @@ use wire::exchange::{AcceptStale, Failure};
 
 use super::attempt::RetryReason;
 use super::{Context, Step};
+use crate::buffer::reader::Reader;
+use crate::buffer::{Absent, Brings, FillHead, Sharing};
 use crate::cache::gate::{Arrival, Judge};
 use crate::cache_request::CacheRequest;
-use crate::fetch::collapse::Lead;
-use crate::fetch::{Resources, object};
-use crate::fill::reader::Reader;
-use crate::fill::{Absent, Brings, Opening, Sharing};
+use crate::fill::collapse::Lead;
+use crate::fill::{Resources, object};
 use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::{Form, Representation, Sliced};
@@ -39,8 +39,8 @@ impl Context<'_> {
         let skips_search = self.attempt.moves >= MOVES_MAX;
         let resources = Resources { share, skips_search, memory: None, log: self.fill_log() };
         let reader = object::start(self.world, request, lead, &self.found, None, resources);
-        match reader.opening().await {
-            Ok(opening) => self.admit(reader, opening, None).await,
+        match reader.fill_head().await {
+            Ok(fill_head) => self.admit(reader, fill_head, None).await,
             Err(absent) => Step::Retry(absent.into()),
         }
     }
@@ -54,16 +54,17 @@ impl Context<'_> {
         }
         self.attempt.has_joined = may_read;
         self.account.collapsed = may_read;
-        let mut opening = match reader.opening().await {
+        let mut fill_head = match reader.fill_head().await {
             _ if !may_read => return Step::Retry(RetryReason::CacheChanged),
-            Ok(opening) => opening,
+            Ok(fill_head) => fill_head,
             Err(absent) => return Step::Retry(absent.into()),
         };
         let request = &*self.request;
         let error = reader.fill().server_error.get().cloned();
-        let suits = match opening.sharing {
+        let suits = match fill_head.sharing {
             Sharing::Variant(key) => {
-                request.selects(&opening.head, key) && (!opening.is_stale || request.shares_stale())
+                request.selects(&fill_head.head, key)
+                    && (!fill_head.is_stale || request.shares_stale())
             }
             Sharing::Nobody(_) | Sharing::Private(_) => {
                 error.as_ref().is_some_and(|error| error.is_shared_with(request))
@@ -71,13 +72,13 @@ impl Context<'_> {
         };
         if !suits {
             let objection = error.map_or(RetryReason::NotShared, RetryReason::ServerError);
-            return self.admit(reader, opening, Some(objection)).await;
+            return self.admit(reader, fill_head, Some(objection)).await;
         }
         // Rule R28 only exempts the request that started the fill from purges.
-        if let Sharing::Private(reason) = opening.sharing {
-            Arc::make_mut(&mut opening).sharing = Sharing::Nobody(reason);
+        if let Sharing::Private(reason) = fill_head.sharing {
+            Arc::make_mut(&mut fill_head).sharing = Sharing::Nobody(reason);
         }
-        self.admit(reader, opening, None).await
+        self.admit(reader, fill_head, None).await
     }
 
     /// Waits for the head of another request's fill, if the request may not wait long.
@@ -93,7 +94,7 @@ impl Context<'_> {
         }
         let waited = world.host.now().since(request.arrived_at);
         let timeout = request.behavior().cache_policy.collapse_timeout().saturating_sub(waited);
-        match within(&*world.host, timeout, reader.opening().boxed()).await {
+        match within(&*world.host, timeout, reader.fill_head().boxed()).await {
             Either::Left(Err(Absent::Failed(Failure::TimedOut))) | Either::Right(_) => false,
             Either::Left(_) => true,
         }
@@ -103,27 +104,27 @@ impl Context<'_> {
     async fn admit(
         &mut self,
         reader: Reader,
-        mut opening: Arc<Opening>,
+        mut fill_head: Arc<FillHead>,
         objection: Option<RetryReason>,
     ) -> Step {
-        let judge = Judge::of_arrival(self.world, &self.request, &opening).await;
+        let judge = Judge::of_arrival(self.world, &self.request, &fill_head).await;
         let account = &mut *self.account;
         account.collapsed = false;
-        let permit = match (judge.arrival(reader.fill(), &opening), objection) {
+        let permit = match (judge.arrival(reader.fill(), &fill_head), objection) {
             (Arrival::Overtaken, _) => return Step::Retry(RetryReason::Purged),
             (Arrival::FromBefore, _) => return Step::Retry(RetryReason::TooOld),
             (Arrival::Admitted(_), Some(objection)) => return Step::Retry(objection),
             (Arrival::Admitted(permit), None) => permit,
         };
-        let Opening { head, tags, is_stale, .. } = &*opening;
+        let FillHead { head, tags, is_stale, .. } = &*fill_head;
         let is_kept = judge.lets_keep(head.as_of, tags, entry::born_at(head), *is_stale);
         account.collapsed = self.attempt.has_joined;
-        account.source = opening.source.clone();
-        match opening.sharing {
-            Sharing::Variant(_) => account.stored = is_kept && opening.is_stored,
+        account.source = fill_head.source.clone();
+        match fill_head.sharing {
+            Sharing::Variant(_) => account.stored = is_kept && fill_head.is_stored,
             Sharing::Nobody(reason) | Sharing::Private(reason) => account.detail = Some(reason),
         }
-        if let (true, Verdict::Forwarded(why)) = (opening.revalidated, account.verdict) {
+        if let (true, Verdict::Forwarded(why)) = (fill_head.revalidated, account.verdict) {
             account.verdict = Verdict::Revalidated(why);
         }
         if let Some(step) = self.stale_instead_of(head.status) {
@@ -132,15 +133,15 @@ impl Context<'_> {
         let is_own_fetch = !self.attempt.has_joined;
         // Some fields are only for the request that has started the fill.
         if !is_own_fetch && let Some(headers) = self.request.reusable(head) {
-            let own = Arc::make_mut(&mut opening);
+            let own = Arc::make_mut(&mut fill_head);
             own.head.headers = headers;
             own.storability = None;
         }
-        let form = match opening.brings.clone() {
-            Brings::Whole => Form::Filling(opening, reader),
+        let form = match fill_head.brings.clone() {
+            Brings::Whole => Form::Filling(fill_head, reader),
             Brings::Slices(manifest, download) => {
-                let opening = Some(opening);
-                Form::Sliced(Sliced { manifest, opening, is_own_fetch, download, start: None })
+                let fill_head = Some(fill_head);
+                Form::Sliced(Sliced { manifest, fill_head, is_own_fetch, download, start: None })
             }
         };
         Step::serve(Representation { form, permit })

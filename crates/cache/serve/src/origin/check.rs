@@ -33,7 +33,7 @@ use crate::origin::outgoing::Outgoing;
 use crate::origin::shields::living;
 use crate::quota::Quota;
 use crate::world::World;
-use crate::world::standing::fault_of;
+use crate::world::health::fault_of;
 
 /// How often this node looks which checks are due.
 const TICK: Duration = Duration::from_secs(1);
@@ -130,20 +130,20 @@ async fn check(world: &World, site: &Arc<Distribution>, at: usize) {
         response_completion_timeout_seconds: Some(timeout),
         ..origin.clone()
     };
-    let standing =
-        |viewer_has_tls| world.standings.of(&site.name, origin, origin.uses_tls(viewer_has_tls));
+    let health =
+        |viewer_has_tls| world.health.of(&site.name, origin, origin.uses_tls(viewer_has_tls));
     let send = || send(world, &resolved, origin, Method::GET, Purpose::Check);
     let mut answered = send().await;
     // A viewer would follow it.
     if matches!(judge(&answered), Some(Ok(CheckOutcome::Redirected(_))))
-        && !standing(false).needs_https.swap(true, Ordering::Relaxed)
+        && !health(false).needs_https.swap(true, Ordering::Relaxed)
     {
         drop(answered);
         answered = send().await;
     }
     let Some(result) = judge(&answered) else { return };
     let note =
-        |has_tls| standing(has_tls).note_check(world.host.now(), result.clone(), check.interval());
+        |has_tls| health(has_tls).note_check(world.host.now(), result.clone(), check.interval());
     if origin.uses_tls(true) != origin.uses_tls(false) {
         note(true);
     }
@@ -206,9 +206,9 @@ async fn send(
     method: Method,
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
-    let standing = world.standings.of(&resolved.distribution.name, origin, origin.uses_tls(false));
+    let health = world.health.of(&resolved.distribution.name, origin, origin.uses_tls(false));
     let is_https = resolved.behavior().viewer_protocol_policy != ViewerProtocolPolicy::AllowAll
-        || standing.needs_https.load(Ordering::Relaxed);
+        || health.needs_https.load(Ordering::Relaxed);
     let mut headers = RequestHeaders::from_iter([
         (USER_AGENT, HeaderValue::from_static("Shoal-HealthCheck")),
         (ACCEPT, HeaderValue::from_static("*/*")),
@@ -252,6 +252,6 @@ fn review_limits(world: &World) {
         }
     }
     if is_member {
-        world.standings.limits.is_newcomer.store(false, Ordering::Relaxed);
+        world.health.limits.is_newcomer.store(false, Ordering::Relaxed);
     }
 }

@@ -27,7 +27,7 @@ use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
 use crate::race::{best, within};
 use crate::world::World;
-use crate::world::standing::Standing;
+use crate::world::health::OriginHealth;
 
 type Answered = Result<OriginAnswer, OriginError>;
 
@@ -109,22 +109,26 @@ struct Line<'a> {
 }
 
 impl Line<'_> {
-    fn standing(&self, origin: &Origin, outgoing: &Outgoing) -> Arc<Standing> {
-        self.world.standings.of(&self.resolved.distribution.name, origin, outgoing.uses_tls(origin))
+    fn health(&self, origin: &Origin, outgoing: &Outgoing) -> Arc<OriginHealth> {
+        self.world.health.of(&self.resolved.distribution.name, origin, outgoing.uses_tls(origin))
     }
 
-    /// The standing of an origin that has no substitute; an error if it is not to be asked now.
-    fn admitted(&self, origin: &Origin, outgoing: &Outgoing) -> Result<Arc<Standing>, OriginError> {
-        let standing = self.standing(origin, outgoing);
-        match choose(standing.admission(self.world.host.now()), None) {
+    /// The health of an origin that has no substitute; an error if it is not to be asked now.
+    fn admitted(
+        &self,
+        origin: &Origin,
+        outgoing: &Outgoing,
+    ) -> Result<Arc<OriginHealth>, OriginError> {
+        let health = self.health(origin, outgoing);
+        match choose(health.admission(self.world.host.now()), None) {
             Choice::Nobody(fault) => Err(OriginError::Avoided(fault)),
-            Choice::First | Choice::FirstThenBoth(_) | Choice::Second => Ok(standing),
+            Choice::First | Choice::FirstThenBoth(_) | Choice::Second => Ok(health),
         }
     }
 
     /// Asks an origin that has no substitute.
     async fn alone(&self, origin: &Origin, [outgoing, again]: [Outgoing; 2]) -> Answered {
-        let standing = self.admitted(origin, &outgoing)?;
+        let health = self.admitted(origin, &outgoing)?;
         let again = again.repeated();
         let mut answered = self.hedged(origin, outgoing).await;
         for repeated in 0..origin.connection_attempts.saturating_sub(1) {
@@ -135,7 +139,7 @@ impl Line<'_> {
                 {
                     true
                 }
-                Err(OriginError::Unreachable(_)) => standing.allows_extra(),
+                Err(OriginError::Unreachable(_)) => health.allows_extra(),
                 // A connection that broke was tried again already.
                 _ => false,
             };
@@ -159,13 +163,13 @@ impl Line<'_> {
             let has_failed = fails_over(group, &answered);
             return if has_failed { self.hedged(second, again).await } else { answered };
         }
-        let (host, standing) = (&self.world.host, self.standing(first, &outgoing));
-        let others = self.standing(second, &outgoing).admission(host.now());
+        let (host, health) = (&self.world.host, self.health(first, &outgoing));
+        let others = self.health(second, &outgoing).admission(host.now());
         let fails = |answered: &Answered| fails_over(group, answered);
         let choice = match (outgoing.occasion, others) {
             // The body has probably broken off at the first one.
             (Occasion::Completion, Admission::Go | Admission::Probe) => Choice::Second,
-            _ => choose(standing.admission(host.now()), Some(others)),
+            _ => choose(health.admission(host.now()), Some(others)),
         };
         let patience = match choice {
             Choice::Nobody(fault) => return Err(OriginError::Avoided(fault)),
@@ -177,7 +181,7 @@ impl Line<'_> {
             Choice::First if may_be_quiet(first, outgoing.headers.base()) => {
                 first.head_timeout(outgoing.headers.base())
             }
-            Choice::First => standing.substitute_after(host.now()),
+            Choice::First => health.substitute_after(host.now()),
             Choice::FirstThenBoth(patience) => patience,
         };
         let began = host.now();
@@ -191,8 +195,8 @@ impl Line<'_> {
         match best(late, self.once(second, again).boxed(), |answered| !fails(answered)).await {
             Either::Left(answered) => answered,
             Either::Right(answered) => {
-                let change = standing.outrun(host.now(), began, host.dice() as u64);
-                exchange::tell(&*self.world.journal, &standing.server, change);
+                let change = health.outrun(host.now(), began, host.dice() as u64);
+                exchange::tell(&*self.world.journal, &health.server, change);
                 answered
             }
         }
@@ -208,7 +212,7 @@ impl Line<'_> {
         // A request that only waits for its turn gains nothing from a second one.
         let may_hedge = origin.hedge
             && !may_be_quiet(origin, outgoing.headers.base())
-            && !self.world.standings.limits.is_reached(origin);
+            && !self.world.health.limits.is_reached(origin);
         match may_hedge {
             true => Either::Left(Box::pin(self.twice_if_late(origin, outgoing))),
             false => Either::Right(self.once(origin, outgoing)),
@@ -216,15 +220,15 @@ impl Line<'_> {
     }
 
     async fn twice_if_late(&self, origin: &Origin, outgoing: Outgoing) -> Answered {
-        let standing = self.standing(origin, &outgoing);
-        let usual = standing.hedge_after(self.world.host.now());
+        let health = self.health(origin, &outgoing);
+        let usual = health.hedge_after(self.world.host.now());
         let Some((patience, again)) = usual.and_then(|usual| Some((usual, outgoing.again()?)))
         else {
             return self.once(origin, outgoing).await;
         };
         match within(&*self.world.host, patience, self.once(origin, outgoing).boxed()).await {
             Either::Left(answered) => answered,
-            Either::Right(late) if standing.allows_extra() => {
+            Either::Right(late) if health.allows_extra() => {
                 let other = self.once(origin, again.repeated()).boxed();
                 best(late, other, Result::is_ok).await.into_inner()
             }

@@ -13,10 +13,10 @@ use crate::origin::response::Changes;
 use crate::origin::turn::Turn;
 use crate::origin::{signing, unsent};
 use crate::world::World;
+use crate::world::health::limit::FixedLimit;
+use crate::world::health::queue::Permit;
+use crate::world::health::{UnderWay, fault_of};
 use crate::world::permit::OriginPermit;
-use crate::world::standing::limit::FixedLimit;
-use crate::world::standing::queue::Permit;
-use crate::world::standing::{UnderWay, fault_of};
 
 /// What a request to an origin is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,22 +51,24 @@ pub(crate) async fn with(
         Some(limit) => Some(Box::pin(limit.take(&world.host, party, demand.clone())).await?),
         None => None,
     };
-    let standing = world.standings.of(site, origin, outgoing.uses_tls(origin));
+    let health = world.health.of(site, origin, outgoing.uses_tls(origin));
     let turn = match demand.filter(|_| origin.adaptive_concurrency) {
-        Some(demand) => Some(Turn::take(world, resolved, &standing, party, demand).await?),
+        Some(demand) => Some(Turn::take(world, resolved, &health, party, demand).await?),
         None => None,
     };
     let occasion = outgoing.occasion;
     let changes = Changes::of(&outgoing, origin, resolved);
     let original_head = outgoing.original_head.clone();
-    let requested =
-        origin.access.is_some().then(|| outgoing.headers.base().authority(&resolved.asked.host));
+    let requested = origin
+        .access
+        .is_some()
+        .then(|| outgoing.headers.base().authority(&resolved.requested_url.host));
     let mut request = outgoing.address(world, origin, resolved);
     let confined = requested.map_or(Ok(()), |requested| {
         signing::confine(world, resolved, origin, &requested, &mut request)
     });
-    let sent = standing.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
-    let under_way = standing.begin();
+    let sent = health.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
+    let under_way = health.begin();
     let answered = match confined {
         Ok(()) => world.origins.fetch(permit, request).await,
         Err(error) => Err(error),
@@ -81,14 +83,14 @@ pub(crate) async fn with(
     let latency = now.since(sent.began());
     if let Some(result) = result {
         if result.is_err() {
-            let path = CacheKey::of(&[resolved.asked.path.without_query().as_bytes()]);
-            standing.note_failure(|all| match answered.as_ref().is_err_and(unsent::was_not_sent) {
+            let path = CacheKey::of(&[resolved.requested_url.path.without_query().as_bytes()]);
+            health.note_failure(|all| match answered.as_ref().is_err_and(unsent::was_not_sent) {
                 true => all.note_unreachable(),
                 false => all.note(now, party, path.ring_point()),
             });
         }
         let change = sent.ended(now, result, world.host.dice() as u64);
-        tell(&*world.journal, &standing.server, change);
+        tell(&*world.journal, &health.server, change);
     }
     answered.map(|mut answer| {
         if let Some(slot) = original_head {
@@ -161,7 +163,7 @@ impl Watch {
 
     fn broke_off(&self) {
         let (now, dice) = (self.host.now(), self.host.dice() as u64);
-        let standing = self.under_way.standing();
-        tell(&*self.journal, &standing.server, standing.broke_off(now, dice));
+        let health = self.under_way.health();
+        tell(&*self.journal, &health.server, health.broke_off(now, dice));
     }
 }

@@ -18,7 +18,7 @@ use ports::{Body, BodyStream, Interim, OriginHeaders, OriginRequest, ViewerConne
 
 use crate::cache_request::Occasion;
 use crate::world::World;
-use crate::world::standing::queue::FillDemand;
+use crate::world::health::queue::FillDemand;
 
 const VIA_BYTES_MAX: usize = "1.1 ".len() + NAME_BYTES_MAX + ".shoal".len();
 
@@ -112,8 +112,8 @@ impl Outgoing {
     ) -> OriginRequest {
         let tls = self.uses_tls(origin);
         let Outgoing { method, mut headers, body, websocket, interim, party, behalf, .. } = self;
-        let Resolved { distribution, asked, .. } = resolved;
-        let requested = headers.base().authority(&asked.host);
+        let Resolved { distribution, requested_url, .. } = resolved;
+        let requested = headers.base().authority(&requested_url.host);
         let is_raw = headers.base().metadata.has_raw_query;
         headers.append(VIA, via(world));
         headers.append(CDN_LOOP.clone(), passage(world, distribution).field_value());
@@ -137,7 +137,7 @@ impl Outgoing {
             let value = custom.value.reveal().as_header().clone();
             headers.edit().insert(custom.name.as_header(), value);
         }
-        let resource = policy::resource(distribution, &asked.path);
+        let resource = policy::resource(distribution, &requested_url.path);
         let target = policy::forwarded_target(resolved.behavior(), behalf, &resource);
         let below = origin.origin_path.as_ref().map_or("", |path| path.as_str());
         let target =

@@ -27,7 +27,7 @@ pub struct Changes<'a> {
 
 impl<'a> Changes<'a> {
     pub(super) fn of(outgoing: &Outgoing, origin: &'a Origin, resolved: &'a Resolved) -> Self {
-        let requested = || outgoing.headers.base().authority(&resolved.asked.host);
+        let requested = || outgoing.headers.base().authority(&resolved.requested_url.host);
         Changes {
             origin,
             resolved,

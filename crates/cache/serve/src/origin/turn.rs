@@ -14,9 +14,9 @@ use ports::resolved::Resolved;
 use ports::{OriginAnswer, OriginError};
 
 use crate::world::World;
-use crate::world::standing::Standing;
-use crate::world::standing::adaptive::extension;
-use crate::world::standing::queue::{FillDemand, Permit};
+use crate::world::health::OriginHealth;
+use crate::world::health::adaptive::extension;
+use crate::world::health::queue::{FillDemand, Permit};
 
 /// How long it is remembered what the responses of a kind are like.
 const KIND_MEMORY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -27,12 +27,12 @@ impl Turn {
     pub(super) async fn take(
         world: &World,
         resolved: &Resolved,
-        standing: &Standing,
+        health: &OriginHealth,
         party: Party,
         demand: FillDemand,
     ) -> Result<Turn, OriginError> {
         let host = &world.host;
-        let queue = standing.adaptive.of(&resolved.asked.path);
+        let queue = health.adaptive.of(&resolved.requested_url.path);
         let permit = queue.try_take(host);
         if permit.is_some()
             || world.fills.marks.costly.get(kind(resolved), host.now()) == Some(false)
@@ -67,11 +67,14 @@ impl Turn {
     }
 }
 
-fn kind(Resolved { asked, .. }: &Resolved) -> CacheKey {
-    let segments = asked.path.without_query().trim_matches('/');
+fn kind(Resolved { requested_url, .. }: &Resolved) -> CacheKey {
+    let segments = requested_url.path.without_query().trim_matches('/');
     let directory = segments.split_once('/').map_or("", |(first, _)| first);
-    let parts =
-        [asked.distribution.as_str(), directory, extension(&asked.path).unwrap_or_default()];
+    let parts = [
+        requested_url.distribution.as_str(),
+        directory,
+        extension(&requested_url.path).unwrap_or_default(),
+    ];
     CacheKey::of(&parts.map(str::as_bytes))
 }
 

@@ -7,7 +7,7 @@ use model::limits::origins::REPLAY_BYTES_MAX;
 use ports::{Body, BodyError, BodyStream, Chunk, OriginError};
 
 use crate::origin::outgoing::Outgoing;
-use crate::world::standing::lock;
+use crate::world::health::lock;
 
 /// A stream that belongs to whoever reads it first.
 type Unread = Arc<Mutex<Option<BodyStream>>>;

@@ -17,7 +17,7 @@ use crate::world::World;
 
 /// Passes a hit to the journal, if that wants a sample.
 pub(crate) fn offer(world: &Arc<World>, request: &CacheRequest, representation: &Representation) {
-    let Some(entry) = representation.kept() else { return };
+    let Some(entry) = representation.cached() else { return };
     // The shield would compare a resized image with its original.
     if !world.journal.wants_sample() || request.headers.metadata.image.is_some() {
         return;

@@ -13,11 +13,11 @@ use model::limits::CHUNK_BYTES_MAX;
 use ports::body::Cut;
 use ports::{Body, BodyError, BodyStream, Chunk, DerivedKind, Encoder};
 
+use crate::buffer::Provenance;
 use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
 use crate::derived::COMPRESSED;
-use crate::fetch::Computed;
-use crate::fill::Provenance;
+use crate::fill::Computed;
 use crate::race::yield_now;
 use crate::representation::Representation;
 use crate::slice::assemble;

@@ -148,13 +148,13 @@ impl<'a> Evaluated<'a> {
     }
 
     pub(super) fn conditions(&mut self) {
-        let CacheRequest { asked, headers, .. } = self.request;
+        let CacheRequest { method, headers, .. } = self.request;
         // What the origin has done for this request alone, such as a 201, is not replaced by a 304.
         let is_content = matches!(self.status, StatusCode::OK | StatusCode::PARTIAL_CONTENT);
         if self.is_template || self.is_private() && !is_content {
             return;
         }
-        match caching::evaluate(asked, headers, self.status, &self.headers) {
+        match caching::evaluate(method, headers, self.status, &self.headers) {
             Condition::Proceed => return,
             Condition::NotModified => {
                 self.status = StatusCode::NOT_MODIFIED;
@@ -208,7 +208,7 @@ impl<'a> Evaluated<'a> {
     #[inline]
     pub(super) fn into_response(self) -> Response {
         let Evaluated { world, request, representation, status, headers, .. } = self;
-        let payload = if request.asked == Method::HEAD { Payload::Nothing } else { self.payload };
+        let payload = if request.method == Method::HEAD { Payload::Nothing } else { self.payload };
         if let Payload::Delta(delta) = &payload {
             world.fills.versioned.counts.add(request.site(), |counts| {
                 counts.deltas += 1;
@@ -284,7 +284,7 @@ fn not_modified(mut headers: HeaderMap, representation: &Representation) -> Head
 
 /// The `Set-Cookie` lines in `headers`, unless the representation is from the cache.
 fn own_cookies(headers: &HeaderMap, representation: &Representation) -> HeaderMap {
-    let lines = headers.get_all(SET_COOKIE).iter().filter(|_| representation.kept().is_none());
+    let lines = headers.get_all(SET_COOKIE).iter().filter(|_| representation.cached().is_none());
     lines.map(|line| (SET_COOKIE, line.clone())).collect()
 }
 

@@ -50,7 +50,7 @@ pub(crate) fn guard(
     }
     let departure = Box::new(Departure {
         world: world.clone(),
-        attributes: request.resolved.kept.clone(),
+        attributes: request.resolved.stored_url.clone(),
         others: match request.resolved.has_other_urls() {
             true => request.resolved.other_urls().cloned().collect(),
             false => Box::default(),

@@ -32,15 +32,15 @@ pub(super) fn narrow(request: &CacheRequest, representation: &Representation) ->
     }
     let Some(part) = caching::stated_part(&head.headers) else { return Narrowed::AsItIs };
     let ByteRange { first, last } = part.range;
-    let CacheRequest { asked, headers, .. } = request;
-    let wanted = caching::resolve(asked, headers, StatusCode::OK, &head.headers, part.length);
+    let CacheRequest { method, headers, .. } = request;
+    let wanted = caching::resolve(method, headers, StatusCode::OK, &head.headers, part.length);
     if caching::part(&head.headers, representation.body_bytes()).is_none() {
         // Its bytes cannot be counted, so it must be the answer to the viewer's own range.
         let is_own = wanted == Ranged::Part(part.range);
         return if is_own { Narrowed::AsItIs } else { Narrowed::Insufficient };
     }
     match wanted {
-        // An origin may send less than it was asked for, and the viewer then asks for the rest.
+        // An origin may send less than it was method for, and the viewer then asks for the rest.
         Ranged::Part(range) if (first..=last).contains(&range.first) => {
             Narrowed::To(Ranged::Part(ByteRange { last: range.last.min(last), ..range }), part)
         }

@@ -9,7 +9,7 @@ use wire::exchange::{Answer, AnswerHead, Privacy};
 
 use crate::cache_request::CacheRequest;
 use crate::message::Response;
-use crate::origin::Answered;
+use crate::origin::UpstreamResponse;
 use crate::respond::{self, cache_status, encode};
 use crate::world::World;
 
@@ -17,12 +17,12 @@ use crate::world::World;
 pub fn to_viewer(
     world: &World,
     request: &CacheRequest,
-    answer: Answered,
+    answer: UpstreamResponse,
     account: &mut Account,
 ) -> Response {
-    let Answered { mut head, body_bytes, trail, source, body, .. } = answer;
+    let UpstreamResponse { mut head, body_bytes, trail, source, body, .. } = answer;
     account.source = source;
-    let length = match request.asked {
+    let length = match request.method {
         Method::HEAD => caching::stated_length(&head.headers),
         _ => body_bytes,
     };
@@ -35,7 +35,7 @@ pub fn to_viewer(
     let trail = cache_status::after(world, &trail, account);
     cache_status::add_to(world, &mut head.headers, account, head.status, &trail);
     let body = match coding {
-        _ if request.asked == Method::HEAD => Body::Empty,
+        _ if request.method == Method::HEAD => Body::Empty,
         Some(coding) => {
             Body::Stream { stream: encode::stream(world, body.into_stream(), coding), bytes: None }
         }
@@ -45,8 +45,12 @@ pub fn to_viewer(
 }
 
 /// The response to the edge that has asked this node to pass its viewer's request.
-pub(crate) fn to_peer(world: &World, answer: Answered, account: &mut Account) -> (Answer, Body) {
-    let Answered { head, body_bytes, source, body, .. } = answer;
+pub(crate) fn to_peer(
+    world: &World,
+    answer: UpstreamResponse,
+    account: &mut Account,
+) -> (Answer, Body) {
+    let UpstreamResponse { head, body_bytes, source, body, .. } = answer;
     (account.verdict, account.source) = (Verdict::Forwarded(Why::Bypass), source);
     account.status = head.status;
     let now = world.host.now();

@@ -14,9 +14,9 @@ use model::{Fields, Tags, Tier};
 use ports::body::Cut;
 use ports::{Account, Body, BodyError, BodyStream, Chunk};
 
+use crate::buffer::FillHead;
 use crate::cache_request::CacheRequest;
-use crate::fetch::resume;
-use crate::fill::Opening;
+use crate::fill::resume;
 use crate::obtain::obtain;
 use crate::representation::{Form, Representation};
 use crate::slice::assemble;
@@ -35,7 +35,7 @@ pub(crate) struct Steady {
 /// The head of the response that was begun.
 enum First {
     Stored(Head<Fields>),
-    Filling(Arc<Opening>),
+    Filling(Arc<FillHead>),
 }
 
 impl Steady {
@@ -45,8 +45,8 @@ impl Steady {
             Form::Stored(entry, ..) if entry.is_lent() => {
                 First::Stored(entry.copy()?.object.head.clone())
             }
-            Form::Filling(opening, ..) if representation.is_shared() => {
-                First::Filling(opening.clone())
+            Form::Filling(fill_head, ..) if representation.is_shared() => {
+                First::Filling(fill_head.clone())
             }
             Form::Stored(..) | Form::Filling(..) | Form::Sliced(..) => return None,
         };
@@ -113,7 +113,7 @@ impl Held {
         let representation = obtain(world, request, &mut account).await.ok()?;
         let first = match &steady.head {
             First::Stored(head) => &head.unpacked(),
-            First::Filling(opening) => &opening.head,
+            First::Filling(fill_head) => &fill_head.head,
         };
         let is_same = resume::is_same_response(first, representation.head());
         // Rule R3: purges find the body by the tags it began with, so the rest may have no others.

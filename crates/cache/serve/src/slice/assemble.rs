@@ -16,9 +16,9 @@ use model::limits::{CATCH_UP, SLICE_ATTEMPTS_MAX, SLICE_BYTES, SLICES_AHEAD_MAX,
 use ports::body::Cut;
 use ports::{Body, BodyError, BodyStream, Chunk};
 
+use crate::buffer::Absent;
 use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
-use crate::fill::Absent;
 use crate::lend;
 use crate::representation::{Form, Opened, Representation, Sliced};
 use crate::slice;
@@ -33,7 +33,7 @@ pub(crate) fn body(
 ) -> (Body, ServePermit) {
     let body = match (representation.form, cut) {
         (Form::Stored(entry, _), cut) => lend::body(&world.host, &entry, cut),
-        (Form::Filling(opening, reader), cut) => cut.of(reader.into_body(opening.body_bytes)),
+        (Form::Filling(fill_head, reader), cut) => cut.of(reader.into_body(fill_head.body_bytes)),
         (Form::Sliced(sliced), Cut::Whole) => {
             let range = Part::whole(sliced.manifest.length()).range;
             sliced_range(world, request, sliced, range)
@@ -72,7 +72,7 @@ fn sliced_range(
         request: request.clone(),
         horizon: (caching::slice_of(range.last) + beyond).min(sliced.manifest.last_slice()),
         // The head of its fill would keep a download open that this range does not need.
-        object: Sliced { opening: None, ..sliced },
+        object: Sliced { fill_head: None, ..sliced },
         slice: None,
         left: Some(range),
         ahead: placement::RUN_SLICES,
@@ -92,7 +92,7 @@ fn sliced_parts(
     let Sliced { manifest, download, mut start, .. } = sliced;
     let (world, request) = (world.clone(), request.clone());
     let part = move |(head, range): (Bytes, ByteRange)| -> BodyStream {
-        let mut object = Sliced::kept(manifest.clone());
+        let mut object = Sliced::stored(manifest.clone());
         object.download.clone_from(&download);
         object.start = start.take();
         let assembly = sliced_range(&world, &request, object, range);
@@ -169,7 +169,7 @@ impl Assembly {
         let end = start + self.object.manifest.slice_bytes(number) - 1;
         let part = ByteRange { first: left.first - start, last: left.last.min(end) - start };
         let body = match opened {
-            Opened::Kept(entry) => lend::body(&self.world.host, &entry, Cut::Part(part)),
+            Opened::Stored(entry) => lend::body(&self.world.host, &entry, Cut::Part(part)),
             Opened::Coming(reader, _) => reader.into_body(None).slice(part),
         };
         Ok(body.into_stream())

@@ -7,12 +7,12 @@ use futures_channel::oneshot;
 use model::Tier;
 use model::limits::SLICES_AHEAD_MAX;
 
+use crate::buffer::Provenance;
+use crate::buffer::download::{Download, DownloadPart};
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::fetch::collapse::Wanted;
-use crate::fetch::{self, Resources, Sources, Target};
-use crate::fill::Provenance;
-use crate::fill::download::{Download, DownloadPart};
+use crate::fill::collapse::Wanted;
+use crate::fill::{self, Resources, Sources, Target};
 use crate::manifest::Manifest;
 use crate::representation::Opened;
 use crate::route::Route;
@@ -68,7 +68,7 @@ impl Download {
             let target = Target::Slice(manifest.clone(), part.number);
             let sources = Sources::Download(part);
             let request = Box::new(request.clone());
-            fetch::start(world, request, lead, target, sources, Resources::default());
+            fill::start(world, request, lead, target, sources, Resources::default());
         }
         Some(Opened::Coming(reader?, manifest.head.as_of))
     }

@@ -41,7 +41,7 @@ pub(crate) async fn serve(
     // A purge may have come meanwhile.
     let (_, permit) =
         servable(world, request, &manifest)?.admit(world, request, account, Verdict::Hit);
-    Some(Representation { form: Form::Sliced(Sliced::kept(manifest)), permit })
+    Some(Representation { form: Form::Sliced(Sliced::stored(manifest)), permit })
 }
 
 /// Opens a slice from memory or from the disk. The gate has judged it with its head.
@@ -49,7 +49,7 @@ pub(super) async fn open(world: &World, manifest: &Manifest, number: u64) -> Opt
     let key = manifest.slice_key(number);
     for _ in 0..SLICE_ATTEMPTS_MAX {
         match world.store.find(&key) {
-            Some(entry) => return Some(Opened::Kept(entry)),
+            Some(entry) => return Some(Opened::Stored(entry)),
             None => world.load_slice(manifest, number)?.await,
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use caching::Terms;
-use control::Standing;
+use control::PurgeStatus;
 use http::{HeaderName, StatusCode};
 use model::fields::Fields;
 use model::object::Head;
@@ -107,9 +107,9 @@ pub(super) fn decode(
         })),
     };
     let plain = entry(CachedResponse::new(object.clone(), terms).born_by(born_at));
-    Some(match moving::standing(world, &plain) {
+    Some(match moving::purge_status(world, &plain) {
         // Like one from a disk, it is stale since the purge, and not only from now on (rule R20).
-        Standing::Softened => entry(CachedResponse::restore(object, terms, born_at)),
-        Standing::Good | Standing::Old => plain,
+        PurgeStatus::Soft => entry(CachedResponse::restore(object, terms, born_at)),
+        PurgeStatus::None | PurgeStatus::Hard => plain,
     })
 }

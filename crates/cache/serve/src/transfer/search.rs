@@ -76,7 +76,7 @@ impl Search {
             keys.extend(request.slice.map(|number| placement::run_key(&request.key, number)));
             let pays = pays(world, &mesh, request, origin, fallback);
             let asks_far = fallback == Fallback::Origin
-                && world.standings.has_joined
+                && world.health.has_joined
                 && searches.begin_far(&id, world.host.now());
             let is_far_shield =
                 |peer: &Member| asks_far && peer.tiers.contains(Tier::Shield) && !pays(peer);
@@ -154,7 +154,7 @@ fn pays<'a>(
     origin: &Origin,
     fallback: Fallback,
 ) -> impl Fn(&Member) -> bool + use<'a> {
-    let latency = world.standings.sight(request.site(), origin, world.host.now()).latency;
+    let latency = world.health.sight(request.site(), origin, world.host.now()).latency;
     let rtt_max = rtt_max(fallback, latency.map(|[median, _]| median));
     let asks_all_shields = asks_all_shields(fallback, origin);
     move |peer| {

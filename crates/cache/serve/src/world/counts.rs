@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use model::DistributionName;
 use model::limits::DISTRIBUTIONS_MAX;
 
-use crate::world::standing::lock;
+use crate::world::health::lock;
 
 /// Counts of the type `T`, by site.
 #[derive(Default)]

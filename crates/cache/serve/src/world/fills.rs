@@ -9,10 +9,10 @@ use model::limits::origins::PREFETCH_MEMORY;
 use model::limits::{OBJECT_BYTES_MAX, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::{CacheKey, DistributionName, Moment, Tier};
 
+use crate::buffer::FillBuffer;
+use crate::buffer::download::Downloads;
+use crate::buffer::reader::Reader;
 use crate::cache_request::{Audience, CacheRequest};
-use crate::fill::Fill;
-use crate::fill::download::Downloads;
-use crate::fill::reader::Reader;
 use crate::quota::{Quota, QuotaPermit};
 use crate::shares::Shares;
 use crate::world::images::ImageWork;
@@ -55,7 +55,7 @@ impl FillKey {
     }
 }
 
-type Running = BTreeMap<FillKey, Arc<Fill>>;
+type Running = BTreeMap<FillKey, Arc<FillBuffer>>;
 
 /// The fetches in progress on one node.
 pub struct Fills {
@@ -154,7 +154,7 @@ impl Fills {
     }
 
     /// Lets requests find `fill` under `at` too, unless a newer fill is there.
-    pub(crate) fn also_at(&self, at: FillKey, fill: &Arc<Fill>) {
+    pub(crate) fn also_at(&self, at: FillKey, fill: &Arc<FillBuffer>) {
         let mut running = self.shard(&at.key);
         if running.get(&at).is_none_or(|it| it.provenance().as_of < fill.provenance().as_of) {
             running.insert(at, fill.clone());
@@ -162,7 +162,7 @@ impl Fills {
     }
 
     /// Removes `fill` from `at`, if it is still there.
-    pub(crate) fn leave(&self, at: FillKey, fill: &Arc<Fill>) {
+    pub(crate) fn leave(&self, at: FillKey, fill: &Arc<FillBuffer>) {
         let mut running = self.shard(&at.key);
         if running.get(&at).is_some_and(|there| Arc::ptr_eq(there, fill)) {
             running.remove(&at);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use control::{Standing, State};
+use control::{PurgeStatus, State};
 use futures_util::task::AtomicWaker;
 use model::position::Watermark;
 use model::{Attributes, Purging, Tags};
@@ -73,13 +73,13 @@ impl Flight {
         if reached >= applied || self.is_cut.load(Ordering::Acquire) {
             return false;
         }
-        let standing = state.standing(&self.attributes, &self.tags, reached);
-        let of = |asked: &Arc<Attributes>| state.standing(asked, &Tags::NONE, reached);
-        let standing = self.others.iter().map(of).fold(standing, Standing::max);
-        let is_old = standing == Standing::Old && stops(state, &self.attributes).is_some();
-        match standing {
-            Standing::Good => self.checked.raise(applied),
-            Standing::Softened | Standing::Old => {}
+        let status = state.purge_status(&self.attributes, &self.tags, reached);
+        let of = |asked: &Arc<Attributes>| state.purge_status(asked, &Tags::NONE, reached);
+        let status = self.others.iter().map(of).fold(status, PurgeStatus::max);
+        let is_old = status == PurgeStatus::Hard && stops(state, &self.attributes).is_some();
+        match status {
+            PurgeStatus::None => self.checked.raise(applied),
+            PurgeStatus::Soft | PurgeStatus::Hard => {}
         }
         if is_old {
             self.is_cut.store(true, Ordering::Release);

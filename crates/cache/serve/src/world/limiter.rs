@@ -9,7 +9,7 @@ use flow::rate_limit::{Counters, Key, Limit};
 use model::limits::rules::RATE_COUNTERS_BYTES_MAX;
 use model::{DistributionName, Moment, NodeName};
 
-use super::standing::lock;
+use super::health::lock;
 
 const SHARDS: usize = 16;
 

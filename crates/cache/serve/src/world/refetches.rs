@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use model::{CacheKey, LogPosition, Moment};
 use wire::caches::Refetched;
 
-use crate::world::standing::lock;
+use crate::world::health::lock;
 
 /// Keys in the sample.
 const KEYS_MAX: usize = 1024;

@@ -9,7 +9,7 @@ use model::limits::origins::STANDINGS_MAX;
 use model::{DistributionName, Moment, NodeName};
 use ports::Mesh;
 
-use crate::world::standing::lock;
+use crate::world::health::lock;
 
 /// Every miss asks until there was no hit in so many, and for so long.
 const MISSES_MAX: u64 = 256;

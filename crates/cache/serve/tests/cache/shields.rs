@@ -220,14 +220,14 @@ fn two_shields_check_an_origin_and_gossip_tells_the_others() {
     askers.dedup();
     assert_eq!(askers.len(), 2, "{askers:?}");
     let now = ports::Host::now(&*lab.world("e1").host);
-    let failing = lab.world(&askers[0]).standings.failing(now);
+    let failing = lab.world(&askers[0]).health.failing(now);
     assert_eq!(failing.len(), 2, "the breaker and the checks: 404 is a failure for a check");
     let other = lab.world("e1");
-    other.standings.hear(now, failing.into_iter().collect());
+    other.health.hear(now, failing.into_iter().collect());
     lab.origin.on("/a", Reply::failure(ports::OriginError::Unreachable("gone".into())));
     let post = || lab.ask("e1", Ask::with_method(Method::POST, "/a"));
     assert_eq!(post().status(), 502);
-    assert_eq!(other.standings.failing(now).len(), 1, "one failure confirms the hint");
+    assert_eq!(other.health.failing(now).len(), 1, "one failure confirms the hint");
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn failed_health_check_of_one_site_does_not_concern_another_with_the_same_server
     }
     let now = ports::Host::now(&*world.host);
     let is_closed = |site: &model::Distribution| {
-        world.standings.sight(&site.name, &site.origins[0], now).light == flow::Light::Closed
+        world.health.sight(&site.name, &site.origins[0], now).light == flow::Light::Closed
     };
     assert_eq!([is_closed(&blog), is_closed(&shop)], [false, true]);
 }

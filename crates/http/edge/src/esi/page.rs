@@ -215,7 +215,7 @@ impl Page {
     }
 
     fn is_ours(&self, source: &Source) -> bool {
-        let (asked, host) = (&self.context.resolved.asked, &source.authority.host);
+        let (asked, host) = (&self.context.resolved.requested_url, &source.authority.host);
         let state = || self.edge.world.ledger.state();
         *host == asked.host
             || state().distribution_for(host).is_some_and(|it| it.name == asked.distribution)

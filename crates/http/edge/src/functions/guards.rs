@@ -61,7 +61,7 @@ pub(super) async fn run_all(
     }
     let Some(resolved) = rewrites.pop() else { return Ok(None) };
     // Either rewrite may be a refusal, which the other would undo.
-    if !rewrites.is_empty() || leads_elsewhere(&before.asked.path, &request.resolved) {
+    if !rewrites.is_empty() || leads_elsewhere(&before.requested_url.path, &request.resolved) {
         let reason = "this path has several readings, which functions send to different places";
         return Err(RuleAnswer::new(StatusCode::BAD_REQUEST, "ambiguous-path", reason).into());
     }
@@ -82,15 +82,17 @@ async fn ask(
     let mut path = request.url_of(other);
     let mut calls = 0;
     loop {
-        let Resolved { distribution, asked, .. } = &request.resolved;
-        let asked = Arc::new(Attributes { path: path.clone(), ..Attributes::clone(asked) });
+        let Resolved { distribution, requested_url, .. } = &request.resolved;
+        let requested_url =
+            Arc::new(Attributes { path: path.clone(), ..Attributes::clone(requested_url) });
         let detour = Detour::along(distribution.behavior_at(other.place), None);
-        let covered = Resolved::by(distribution.clone(), asked, detour);
+        let covered = Resolved::by(distribution.clone(), requested_url, detour);
         request.resolved = covered.map_err(|_| Refusal::Target)?;
         let Some(mut response) = run(edge, name.clone(), request, account).await? else {
             let now = &request.resolved;
             return Ok(
-                match leads_elsewhere(&path, now) || adds_parameter(&path, &now.asked.path) {
+                match leads_elsewhere(&path, now) || adds_parameter(&path, &now.requested_url.path)
+                {
                     true => Verdict::Rewrites(request.resolved.clone()),
                     false => Verdict::Admits,
                 },
@@ -116,12 +118,12 @@ async fn ask(
 /// Whether the function of `other` may refuse the viewer by sending it `to` that URL. One for all
 /// HTML files that only adds a prefix has moved the files, and not the directories.
 fn may_be_refusal(other: &OtherBehavior, to: &Resolved) -> bool {
-    let prefix = to.asked.path.without_query().strip_suffix(other.path.as_str());
+    let prefix = to.requested_url.path.without_query().strip_suffix(other.path.as_str());
     let only_adds_prefix =
         prefix.is_some_and(|it| !it.is_empty()) && !to.detour().is_some_and(Detour::has_origin);
     other.replaces(&to.distribution) || other.relation == Relation::IndexFile && !only_adds_prefix
 }
 
 fn leads_elsewhere(before: &Path, now: &Resolved) -> bool {
-    !is_same_page(before, &now.asked.path) || now.detour().is_some_and(Detour::has_origin)
+    !is_same_page(before, &now.requested_url.path) || now.detour().is_some_and(Detour::has_origin)
 }

@@ -112,17 +112,17 @@ async fn exchange_and_purge(
     }
     let invalidated =
         |url: &Attributes| caching::invalidated(&write.method, answer.status, &answer.headers, url);
-    let mut scopes = invalidated(&resolved.kept);
+    let mut scopes = invalidated(&resolved.stored_url);
     // A `GET` of the viewer's URL may be rewritten to another path, and `Location` is relative to it.
     if resolved.viewer_path().is_some() {
         scopes.extend(resolved.other_urls().flat_map(|url| invalidated(url)));
         scopes.sort();
         scopes.dedup();
         if scopes.len() > SCOPES_MAX {
-            scopes = vec![Scope::Host(resolved.kept.host.clone())];
+            scopes = vec![Scope::Host(resolved.stored_url.host.clone())];
         }
     }
-    let guessed = write.guessed(answer.status, &resolved.kept);
+    let guessed = write.guessed(answer.status, &resolved.stored_url);
     let purge = invalidate::everywhere(&world, &resolved, scopes, guessed);
     Ok(Changed { answer, purge })
 }

@@ -17,14 +17,14 @@ use serve::origin::Outgoing;
 
 /// What a request for `resolved` says about other URLs.
 pub(super) fn write_of(resolved: &Resolved, outgoing: &Outgoing) -> Write {
-    let Resolved { distribution, asked, .. } = resolved;
+    let Resolved { distribution, requested_url, .. } = resolved;
     let headers = outgoing.headers.base();
-    let destination = Write::destination(&outgoing.method, headers, asked);
+    let destination = Write::destination(&outgoing.method, headers, requested_url);
     Write {
         method: outgoing.method.clone(),
         destination: destination.map(|path| policy::asked(distribution, path)),
-        is_signed_with_query: asked.path.query().is_some()
-            && policy::signed::is_signed_for_origin(&asked.path, headers),
+        is_signed_with_query: requested_url.path.query().is_some()
+            && policy::signed::is_signed_for_origin(&requested_url.path, headers),
     }
 }
 
@@ -55,8 +55,9 @@ pub(crate) fn everywhere(
 fn may_be_cached(resolved: &Resolved, scope: &Scope) -> bool {
     let Scope::Url { path, .. } = scope else { return true };
     // A function may have given the request another behavior than its URL has.
-    let is_cached_here = *path == resolved.kept.path && caches(resolved.behavior());
-    let url = || Arc::new(Attributes { path: path.clone(), ..resolved.kept.as_ref().clone() });
+    let is_cached_here = *path == resolved.stored_url.path && caches(resolved.behavior());
+    let url =
+        || Arc::new(Attributes { path: path.clone(), ..resolved.stored_url.as_ref().clone() });
     is_cached_here
         || policy::rules::purges::may_be_rewritten(&resolved.distribution, path)
         || caches(Resolved::of(resolved.distribution.clone(), url()).behavior())

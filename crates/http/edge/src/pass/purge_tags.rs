@@ -68,7 +68,7 @@ impl RulePurges {
             site: request.resolved.distribution.clone(),
             indexes: indexes.clone(),
             start: format!("{}://{}/", request.scheme.as_str(), request.sent.host),
-            targets: [request.sent.target.clone(), request.resolved.asked.path.to_string()],
+            targets: [request.sent.target.clone(), request.resolved.requested_url.path.to_string()],
         })
     }
 

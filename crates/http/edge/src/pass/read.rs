@@ -7,7 +7,7 @@ use caching::{Unstorable, Why};
 use futures_util::FutureExt;
 use ports::Account;
 use ports::account::Verdict;
-use serve::origin::{Answered, Outgoing};
+use serve::origin::{Outgoing, UpstreamResponse};
 use serve::respond::passed;
 use serve::{CacheRequest, Refusal, Response, World, viewer};
 use wire::exchange::Failure;
@@ -73,7 +73,7 @@ async fn send_and_purge(
     request: CacheRequest,
     outgoing: Outgoing,
     purges: RulePurges,
-) -> Result<Box<Answered>, Refusal> {
+) -> Result<Box<UpstreamResponse>, Refusal> {
     let permit = edge.changes.begin(&request.resolved.distribution.name);
     let permit = permit.ok_or(Refusal::Failed(Failure::Overloaded))?;
     let world = edge.world.clone();

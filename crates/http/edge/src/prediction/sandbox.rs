@@ -63,7 +63,7 @@ pub(crate) fn sandbox(
         image_processor: None,
         ask_image: serve::image::answer,
         fills: Fills::new(0),
-        standings: Default::default(),
+        health: Default::default(),
         limiter: Default::default(),
         outliers: Default::default(),
         flights: Default::default(),

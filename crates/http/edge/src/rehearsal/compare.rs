@@ -111,7 +111,8 @@ fn of_routes(old: &Forward, new: &Forward) -> Vec<Difference> {
         let detail = format!("would be sent to {after}, not to {before}");
         found.push(difference(Warning, OtherOrigin, detail));
     }
-    if old.resolved.kept.path.without_query() != new.resolved.kept.path.without_query() {
+    if old.resolved.stored_url.path.without_query() != new.resolved.stored_url.path.without_query()
+    {
         found.push(difference(Warning, OtherPath, "would be rewritten to another path"));
     }
     let patterns = [old, new].map(|it| it.resolved.behavior().path_pattern.as_ref());

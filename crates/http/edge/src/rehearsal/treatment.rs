@@ -118,7 +118,7 @@ fn look_up(
     request: &CacheRequest,
     head: Option<(StatusCode, &HeaderMap)>,
 ) -> Lookup {
-    let parts = policy::parts(request.behavior(), &request.resolved.kept, &request.headers);
+    let parts = policy::parts(request.behavior(), &request.resolved.stored_url, &request.headers);
     let parts = parts.into_iter().filter_map(|(part, value)| match part {
         // Its name may be a token.
         KeyPart::Query(_) | KeyPart::Cookie(_) if value.is_empty() => {

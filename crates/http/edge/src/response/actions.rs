@@ -28,7 +28,7 @@ pub(super) fn redirect(cx: &mut Exchange, response: &mut Response) {
         && let Some(Snapshot { resolved: url, .. }) = &cx.progress.snapshot
         && let Some(location) = response.headers.unpacked().get_mut(LOCATION)
         && let Some(longer) =
-            with_ignored_parameters(&url.distribution, url.behavior(), &url.asked, location)
+            with_ignored_parameters(&url.distribution, url.behavior(), &url.requested_url, location)
     {
         *location = longer;
     }

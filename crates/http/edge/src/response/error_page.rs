@@ -63,7 +63,7 @@ async fn request(
 ) -> Option<Response> {
     let site = &parent.resolved.distribution;
     let path = policy::asked(site, page.path.clone());
-    let asked = Attributes { path, ..parent.resolved.asked.as_ref().clone() };
+    let asked = Attributes { path, ..parent.resolved.requested_url.as_ref().clone() };
     let resolved = Resolved::of(site.clone(), Arc::new(asked));
     let mut request = Box::new(ViewerRequest::internal(Kind::ErrorPage, resolved, parent.scheme));
     request.port = parent.port;

@@ -23,7 +23,8 @@ pub(super) fn answer_solution(
     request: &ViewerRequest,
     viewer: Viewer,
 ) -> Result<(), Refusal> {
-    let (distribution, path) = (&request.resolved.distribution, &request.resolved.asked.path);
+    let (distribution, path) =
+        (&request.resolved.distribution, &request.resolved.requested_url.path);
     if path.without_query() != PATH || !distribution.has_challenge() {
         return Ok(());
     }

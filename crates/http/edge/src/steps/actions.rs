@@ -153,7 +153,8 @@ pub(super) fn signature(cx: &mut Context<'_>) -> Flow {
 
 pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
     if cx.request.kind == Kind::ErrorPage
-        && let Some(html) = policy::stored_page(cx.request.site(), &cx.request.resolved.asked.path)
+        && let Some(html) =
+            policy::stored_page(cx.request.site(), &cx.request.resolved.requested_url.path)
     {
         return Flow::Break(Decision::Answer(Box::new(respond::html::stored(
             html,
@@ -304,10 +305,10 @@ pub(super) fn image(cx: &mut Context<'_>) -> Flow {
 /// origin's optimizer for `/_next/image`.
 pub(super) fn other_urls(cx: &mut Context<'_>) -> Flow {
     let resolved = &cx.request.resolved;
-    let mut urls = usual_spellings(&resolved.kept.path);
+    let mut urls = usual_spellings(&resolved.stored_url.path);
     if let Some(source) = &cx.progress.image_source {
-        urls.push(source.resolved.kept.path.clone());
-        urls.extend(usual_spellings(&source.resolved.kept.path));
+        urls.push(source.resolved.stored_url.path.clone());
+        urls.extend(usual_spellings(&source.resolved.stored_url.path));
     }
     if resolved.has_other_urls() {
         urls.extend(resolved.earlier_paths().flat_map(usual_spellings));

@@ -29,11 +29,12 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
             headers: outer.headers.clone(),
             ..ViewerRequest::internal(Kind::ImageSource, image.resolved.clone(), outer.scheme)
         });
-        cx.account.explain(|| format!("checks the guards of {}", image.resolved.asked.path));
+        cx.account
+            .explain(|| format!("checks the guards of {}", image.resolved.requested_url.path));
         let mut progress = Progress::default();
         let decision = Context::new(cx.edge, &mut source, cx.account, &mut progress).decide().await;
         cx.account.note(&outer.resolved);
-        if image.resolved.asked.path.query().is_some() {
+        if image.resolved.requested_url.path.query().is_some() {
             // Logs would not find a token in its encoded form.
             cx.account.note_path(&source.resolved);
         }
@@ -41,7 +42,7 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
             cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
             return Flow::Break(decision);
         }
-        if is_rewritten(&image.resolved.asked.path, &source.resolved.asked.path) {
+        if is_rewritten(&image.resolved.requested_url.path, &source.resolved.requested_url.path) {
             return diverted();
         }
         if let Some(id) = source.chosen_origin() {

@@ -40,7 +40,7 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 async fn opens(edge: &Arc<Edge>, original: &Original, page: &mut ViewerRequest) -> bool {
     // The query may have a signed policy that covers the page too.
     let query = original.url.target.split_once('?').map_or("", |(_, query)| query);
-    let target = format!("{}?{query}", page.resolved.asked.path.without_query());
+    let target = format!("{}?{query}", page.resolved.requested_url.path.without_query());
     page.sent = SentUrl { host: original.url.host.clone(), target };
     let own = mem::replace(&mut page.headers, original.headers.clone());
     let is_signed = signed::is_admitted(edge, page, original.viewer);

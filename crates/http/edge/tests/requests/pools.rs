@@ -91,8 +91,8 @@ fn member_that_fails_its_health_checks_is_ejected_although_requests_work() {
             lab.run();
         }
         let now = ports::Host::now(&*lab.world("s1").host);
-        let failing = lab.world("s1").standings.failing(now);
-        lab.world("e1").standings.hear(now, failing.into_iter().collect());
+        let failing = lab.world("s1").health.failing(now);
+        lab.world("e1").health.hear(now, failing.into_iter().collect());
     };
     after(503, 15);
     assert_eq!(members_asked(&lab), ["b", "c"].map(String::from).into());

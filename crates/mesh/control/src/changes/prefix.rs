@@ -73,7 +73,7 @@ mod tests {
     use model::{Attributes, Effect, LogPosition, Secret, Tags};
 
     use super::*;
-    use crate::{Epochs, Names, Standing};
+    use crate::{Epochs, Names, PurgeStatus};
 
     fn prefixes(path: &str) -> Vec<Prefix> {
         let longest = Prefix::of(&Host::parse("x").unwrap(), &Path::parse(path).unwrap());
@@ -121,9 +121,9 @@ mod tests {
                 let covers = prefix.covers(&host, &path);
                 let distribution = "shop".parse().unwrap();
                 let url = Attributes { distribution, host: host.clone(), path };
-                let standing =
-                    epochs.standing(&Names::of(&secret, &url, &Tags::NONE), LogPosition::ZERO);
-                assert_eq!(standing == Standing::Old, covers, "{prefix} and {}", url.path);
+                let status =
+                    epochs.purge_status(&Names::of(&secret, &url, &Tags::NONE), LogPosition::ZERO);
+                assert_eq!(status == PurgeStatus::Hard, covers, "{prefix} and {}", url.path);
             }
         }
     }

@@ -45,8 +45,8 @@ fn hard(epochs: &mut Epochs, given: &str, index: u64) {
 }
 
 /// How a copy of `path` with these tags is affected that was fetched as of `index`.
-fn standing(epochs: &Epochs, path: &str, tags: &Tags, index: u64) -> Standing {
-    epochs.standing(&Names::of(&SECRET, &object(path), tags), at(index))
+fn purge_status(epochs: &Epochs, path: &str, tags: &Tags, index: u64) -> PurgeStatus {
+    epochs.purge_status(&Names::of(&SECRET, &object(path), tags), at(index))
 }
 
 #[test]
@@ -69,17 +69,25 @@ fn a_purge_covers_what_its_scope_says_and_nothing_else() {
         for effect in [Effect::Hard, Effect::Soft] {
             let mut epochs = Epochs::default();
             epochs.purge(&SECRET, &scope(given), effect, at(5));
-            let standing = |path: &str, index| standing(&epochs, path, &tags(), index);
+            let purge_status = |path: &str, index| purge_status(&epochs, path, &tags(), index);
             let expect = match effect {
-                Effect::Hard => Standing::Old,
-                Effect::Soft => Standing::Softened,
+                Effect::Hard => PurgeStatus::Hard,
+                Effect::Soft => PurgeStatus::Soft,
             };
             for path in &covered {
-                assert_eq!(standing(path, 4), expect, "{given} must cover {path}");
-                assert_eq!(standing(path, 5), Standing::Good, "{path} fetched after {given}");
+                assert_eq!(purge_status(path, 4), expect, "{given} must cover {path}");
+                assert_eq!(
+                    purge_status(path, 5),
+                    PurgeStatus::None,
+                    "{path} fetched after {given}"
+                );
             }
             for path in &spared {
-                assert_eq!(standing(path, 4), Standing::Good, "{given} must not cover {path}");
+                assert_eq!(
+                    purge_status(path, 4),
+                    PurgeStatus::None,
+                    "{given} must not cover {path}"
+                );
             }
         }
     }
@@ -91,10 +99,10 @@ fn the_latest_purge_of_a_scope_counts() {
     hard(&mut epochs, "/a", 3);
     hard(&mut epochs, "/*", 6);
     hard(&mut epochs, "/a", 9);
-    let standing = |path, index| standing(&epochs, path, &Tags::NONE, index);
-    assert_eq!(standing("x/a", 8), Standing::Old);
-    assert_eq!(standing("x/b", 6), Standing::Good);
-    assert_eq!(standing("x/b", 5), Standing::Old);
+    let purge_status = |path, index| purge_status(&epochs, path, &Tags::NONE, index);
+    assert_eq!(purge_status("x/a", 8), PurgeStatus::Hard);
+    assert_eq!(purge_status("x/b", 6), PurgeStatus::None);
+    assert_eq!(purge_status("x/b", 5), PurgeStatus::Hard);
 }
 
 #[test]
@@ -102,11 +110,11 @@ fn a_hard_purge_outweighs_a_soft_one_and_a_floor_drops_both() {
     let mut epochs = Epochs::default();
     epochs.purge(&SECRET, &scope("/a"), Effect::Soft, at(3));
     hard(&mut epochs, "#home", 2);
-    let standing = |epochs: &Epochs, index| standing(epochs, "x/a", &tags(), index);
-    assert_eq!(standing(&epochs, 1), Standing::Old);
-    assert_eq!(standing(&epochs, 2), Standing::Softened);
+    let purge_status = |epochs: &Epochs, index| purge_status(epochs, "x/a", &tags(), index);
+    assert_eq!(purge_status(&epochs, 1), PurgeStatus::Hard);
+    assert_eq!(purge_status(&epochs, 2), PurgeStatus::Soft);
     epochs.raise_floor(at(7));
-    assert_eq!(standing(&epochs, 6), Standing::Old);
+    assert_eq!(purge_status(&epochs, 6), PurgeStatus::Hard);
     assert!(epochs.is_empty());
 }
 
@@ -119,7 +127,7 @@ fn a_full_map_becomes_a_floor_and_loses_no_purge() {
     }
     assert!(epochs.is_empty());
     for path in ["x/0", "x/never-purged"] {
-        assert_eq!(standing(&epochs, path, &Tags::NONE, 0), Standing::Old);
+        assert_eq!(purge_status(&epochs, path, &Tags::NONE, 0), PurgeStatus::Hard);
     }
 }
 
@@ -131,11 +139,11 @@ fn patterns_beyond_the_limit_are_widened_and_lose_no_purge() {
         hard(&mut epochs, &format!("/d{index}/*.jpg"), index + 1);
     }
     assert_eq!(epochs.hard.globs.len(), GLOBS_MAX);
-    let standing = |path, index| standing(&epochs, path, &Tags::NONE, index);
-    assert_eq!(standing("x/d0/a.jpg", 0), Standing::Old);
-    assert_eq!(standing("x/d0/a.png", 0), Standing::Old, "widened to its directory");
-    assert_eq!(standing("x/d0/a.jpg", 1), Standing::Good);
-    assert_eq!(standing("x/d1/a.png", 0), Standing::Good);
+    let purge_status = |path, index| purge_status(&epochs, path, &Tags::NONE, index);
+    assert_eq!(purge_status("x/d0/a.jpg", 0), PurgeStatus::Hard);
+    assert_eq!(purge_status("x/d0/a.png", 0), PurgeStatus::Hard, "widened to its directory");
+    assert_eq!(purge_status("x/d0/a.jpg", 1), PurgeStatus::None);
+    assert_eq!(purge_status("x/d1/a.png", 0), PurgeStatus::None);
 }
 
 #[test]
@@ -149,9 +157,9 @@ fn a_url_crafted_to_have_the_mark_of_everything_purges_only_itself() {
 
     let mut epochs = Epochs::default();
     hard(&mut epochs, &format!("https://x{made}"), 5);
-    assert_eq!(standing(&epochs, &format!("x{made}"), &Tags::NONE, 4), Standing::Old);
-    assert_eq!(standing(&epochs, "x/", &tags(), 4), Standing::Good);
-    assert_eq!(standing(&epochs, "y/a", &tags(), 4), Standing::Good);
+    assert_eq!(purge_status(&epochs, &format!("x{made}"), &Tags::NONE, 4), PurgeStatus::Hard);
+    assert_eq!(purge_status(&epochs, "x/", &tags(), 4), PurgeStatus::None);
+    assert_eq!(purge_status(&epochs, "y/a", &tags(), 4), PurgeStatus::None);
 }
 
 #[test]
@@ -166,7 +174,7 @@ fn a_url_a_directory_and_a_tag_with_the_same_mark_are_purged_separately() {
                 _ => Tags::NONE,
             };
             let is_covered = path == covered || (given, path) == ("/d/*", "x/d/");
-            let is_old = standing(&epochs, path, &tags, 4) == Standing::Old;
+            let is_old = purge_status(&epochs, path, &tags, 4) == PurgeStatus::Hard;
             assert_eq!(is_old, is_covered, "{given} and {path}");
         }
     }
@@ -183,7 +191,8 @@ fn a_directory_below_the_depth_limit_is_purged_with_its_ancestor() {
     ] {
         let mut epochs = Epochs::default();
         hard(&mut epochs, &format!("{}*", "/".repeat(purged)), 5);
-        let is_old = |slashes| standing(&epochs, &deep(slashes), &Tags::NONE, 4) == Standing::Old;
+        let is_old =
+            |slashes| purge_status(&epochs, &deep(slashes), &Tags::NONE, 4) == PurgeStatus::Hard;
         assert!(is_old(covered) && is_old(8_190), "{purged} slashes");
         assert!(!is_old(spared) && !is_old(1), "{purged} slashes");
     }

@@ -10,28 +10,33 @@ use model::{Attributes, DistributionName, Invalidation, LogPosition, Scope, Tags
 
 use crate::changes::{Changed, Changes, Room};
 use crate::command::{CommandId, Record, Refusal};
-use crate::epochs::{Epochs, Names, Standing};
+use crate::epochs::{Epochs, Names, PurgeStatus};
 use crate::quota::{Flush, FlushReason};
 use crate::state::State;
 
 impl State {
     /// How the known invalidations affect a copy fetched as of the position `as_of`. A copy of an
     /// earlier mesh epoch always counts as purged, since purges of that epoch may be lost (R17).
-    pub fn standing(&self, attributes: &Attributes, tags: &Tags, as_of: LogPosition) -> Standing {
+    pub fn purge_status(
+        &self,
+        attributes: &Attributes,
+        tags: &Tags,
+        as_of: LogPosition,
+    ) -> PurgeStatus {
         if as_of.epoch() < self.applied.epoch() {
-            return Standing::Old;
+            return PurgeStatus::Hard;
         }
         let distribution = &attributes.distribution;
         let epochs = self.epochs.get(distribution).filter(|epochs| as_of < epochs.newest());
         let changes = self.changes.get(distribution).filter(|changes| as_of < changes.newest());
         if epochs.is_none() && changes.is_none() {
-            return Standing::Good;
+            return PurgeStatus::None;
         }
         let names = Names::of(&self.secret, attributes, tags);
         if changes.is_some_and(|changes| as_of < changes.last_change_of(&names)) {
-            return Standing::Old;
+            return PurgeStatus::Hard;
         }
-        epochs.map_or(Standing::Good, |epochs| epochs.standing(&names, as_of))
+        epochs.map_or(PurgeStatus::None, |epochs| epochs.purge_status(&names, as_of))
     }
 
     /// The last known position at which something that covers a copy was removed by a hard purge or

@@ -34,7 +34,7 @@ use wire::codec;
 
 use super::*;
 use crate::changes::Changed;
-use crate::epochs::Standing;
+use crate::epochs::PurgeStatus;
 
 const SECRET: Secret = Secret::new(42);
 
@@ -94,7 +94,7 @@ impl Log {
 
 impl Log {
     fn is_old(&self, path: &str, as_of: LogPosition) -> bool {
-        self.state.standing(&attributes(path), &Tags::NONE, as_of) == Standing::Old
+        self.state.purge_status(&attributes(path), &Tags::NONE, as_of) == PurgeStatus::Hard
     }
 }
 
@@ -197,8 +197,8 @@ fn a_recovered_mesh_keeps_its_facts_and_no_copy_of_the_epoch_before() {
     // Nor does a distribution that is created again serve copies of one that was lost.
     log.state.skip(LogPosition::new(1, 8));
     let lost = Attributes { distribution: "lost".parse().unwrap(), ..attributes("/a") };
-    let standing = log.state.standing(&lost, &Tags::NONE, LogPosition::new(0, 900));
-    assert_eq!(standing, Standing::Old);
+    let status = log.state.purge_status(&lost, &Tags::NONE, LogPosition::new(0, 900));
+    assert_eq!(status, PurgeStatus::Hard);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
-use control::{Command, CommandId, Envelope, Standing, Times};
+use control::{Command, CommandId, Envelope, PurgeStatus, Times};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, poll_fn, ready};
 use model::limits::{CHANGES_INTERVAL, CHANGES_TOTAL_MAX, CHANGES_WAIT, PURGE_WAIT};
@@ -146,7 +146,8 @@ impl Edge {
 
     /// Whether the log invalidates a copy of this URL from the position `as_of`.
     fn is_old(&self, site: &str, path: &str, as_of: LogPosition) -> bool {
-        self.voters.log.state().standing(&url(site, path), &Tags::NONE, as_of) == Standing::Old
+        self.voters.log.state().purge_status(&url(site, path), &Tags::NONE, as_of)
+            == PurgeStatus::Hard
     }
 
     fn pending(&self, path: &str) -> Option<Ticket> {
@@ -256,7 +257,7 @@ fn polling_in_a_mesh_of_many_sites_costs_only_its_own_path() {
     assert_eq!(state.invalidations().count(), 0, "the list is for operators");
     let heard = edge.node.tentative();
     let polled = url("shop", "/socket.io/?t=1");
-    assert_eq!(heard.standing(&polled, &Tags::NONE, Moment::START), Standing::Good);
+    assert_eq!(heard.purge_status(&polled, &Tags::NONE, Moment::START), PurgeStatus::None);
 }
 
 #[test]

@@ -167,7 +167,7 @@ fn counted(
         facts.served = journal.served();
         // Rounded to a power of two: precise enough to compare nodes, and it rarely changes.
         let code = |fault| Fault::ALL.iter().position(|one| *one == fault).unwrap_or(0) as u8;
-        let failing = world.standings.failing(Machine.now()).into_iter();
+        let failing = world.health.failing(Machine.now()).into_iter();
         facts.failing = failing.map(|(mark, fault)| (mark, code(fault))).collect();
         facts.load = (world.fills.running() as u64).next_power_of_two();
         let (samples, violations) = canary.counts();
@@ -240,7 +240,7 @@ async fn hear_of_origins(world: Arc<World>, gossip: Arc<Gossip>) {
             let fault = Fault::ALL.get(usize::from(*code))?;
             Some((*mark, *fault))
         });
-        world.standings.hear(world.host.now(), failing.collect());
+        world.health.hear(world.host.now(), failing.collect());
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use arc_swap::Guard;
 use bytes::Bytes;
-use control::Standing;
+use control::PurgeStatus;
 use follow::{Replica, Shelf};
 use futures_util::future::BoxFuture;
 use model::limits::CAPACITY_MAX;
@@ -173,7 +173,7 @@ impl Reviver {
     fn is_purged(&self, entry: &Entry) -> bool {
         let Entry::Object(CachedResponse { object, .. }) = entry else { return false };
         let (state, as_of) = (self.replica.state(), object.head.as_of);
-        state.standing(&object.attributes, &object.tags, as_of) == Standing::Old
+        state.purge_status(&object.attributes, &object.tags, as_of) == PurgeStatus::Hard
     }
 
     fn revive(&self, entry: &Entry) -> Option<Arc<Entry>> {

@@ -137,14 +137,14 @@ async fn read<'a>(
     let Some((other, again)) = other.and_then(|at| Some((at, outgoing.again()?))) else {
         return (origin, line.hedged(origin, outgoing).await);
     };
-    let standing = line.standing(origin, &outgoing);
+    let health = line.health(origin, &outgoing);
     let began = world.host.now();
     let is_late = async {
         match choose(admission, Some(members.states[other].admission)) {
             Choice::FirstThenBoth(timeout) if is_probe => world.host.sleep(timeout).await,
             _ => loop {
                 world.host.sleep(REVIEW).await;
-                if standing.ignores_checks(world.host.now()) {
+                if health.ignores_checks(world.host.now()) {
                     break;
                 }
             },
@@ -158,8 +158,8 @@ async fn read<'a>(
     match best(late, second, |answered| !has_failed(group, answered)).await {
         Either::Left(answered) => (origin, answered),
         Either::Right(answered) => {
-            let change = standing.outrun(world.host.now(), began, world.host.dice() as u64);
-            exchange::tell(&*world.journal, &standing.server, change);
+            let change = health.outrun(world.host.now(), began, world.host.dice() as u64);
+            exchange::tell(&*world.journal, &health.server, change);
             (members.origins[other], answered)
         }
     }
@@ -167,13 +167,13 @@ async fn read<'a>(
 
 /// Whether `answer` says that `origin` lacks a versioned file.
 fn lacks_file(line: &Line<'_>, origin: &Origin, answer: &OriginAnswer) -> bool {
-    let Resolved { distribution, kept, .. } = line.resolved;
+    let Resolved { distribution, stored_url, .. } = line.resolved;
     let files = &distribution.versioned_files;
     files.is_on()
         && versioned::is_missing(answer.status, &answer.headers, Some(origin))
         && match answer.status.is_success() {
-            true => versioned::is_fallback_page(files, &kept.path, &answer.headers),
-            false => versioned::may_be_versioned(files, &kept.path),
+            true => versioned::is_fallback_page(files, &stored_url.path, &answer.headers),
+            false => versioned::may_be_versioned(files, &stored_url.path),
         }
 }
 
@@ -236,7 +236,7 @@ impl<'a> Members<'a> {
         let needs_marks = affinity != Affinity::None || balance == Some(Balance::Cookie);
         let state = |(at, origin): (usize, &&Origin)| {
             let mark = if needs_marks { policy::pool::mark(origin) } else { (at as u64) << 32 };
-            world.standings.of(&site.name, origin, uses_tls(origin)).as_member(origin, mark, now)
+            world.health.of(&site.name, origin, uses_tls(origin)).as_member(origin, mark, now)
         };
         let mut states = Vec::from_iter(origins.iter().enumerate().map(state));
         // If all fail, as in an overload, no viewer gains from another member.

@@ -49,7 +49,7 @@ pub(super) fn begin(
         consistency,
         bypass,
         interim: None,
-        asked: Method::HEAD,
+        method: Method::HEAD,
         slice: None,
         ..request.clone()
     };

@@ -73,7 +73,7 @@ fn the_site_that_purges_in_bulk_is_flushed_and_not_the_one_with_most_records() {
     assert_eq!(log.state.epochs_total(), 9_100);
     assert!(log.is_old("/7", fetched) && !log.is_old("/other", fetched));
     let purged = Attributes { distribution: "bulk".parse().unwrap(), ..attributes("/1000") };
-    assert_eq!(log.state.standing(&purged, &Tags::NONE, fetched), Standing::Old);
+    assert_eq!(log.state.purge_status(&purged, &Tags::NONE, fetched), PurgeStatus::Hard);
     assert_eq!(log.state.invalidations().count(), 6, "the flush is not an operator's purge");
 }
 

@@ -71,6 +71,6 @@ fn what_viewers_change_is_bounded_and_costs_no_other_distribution_a_copy() {
     assert!(log.is_old("/never-changed", fetched), "it is older than the recorded changes");
     assert!(!log.is_old("/never-changed", at(log.next - 3)));
     let of_the_blog = Attributes { distribution: "blog".parse().unwrap(), ..attributes("/b") };
-    let standing = log.state.standing(&of_the_blog, &Tags::NONE, fetched);
-    assert_eq!(standing, Standing::Good);
+    let status = log.state.purge_status(&of_the_blog, &Tags::NONE, fetched);
+    assert_eq!(status, PurgeStatus::None);
 }

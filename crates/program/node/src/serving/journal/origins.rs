@@ -130,7 +130,7 @@ impl Origins {
         let state = world.ledger.state();
         let sight = |distribution: &str, id: &str| -> Option<Sight> {
             let distribution = state.distribution(&distribution.parse().ok()?)?;
-            Some(world.standings.sight(&distribution.name, distribution.origin_called(id)?, now))
+            Some(world.health.sight(&distribution.name, distribution.origin_called(id)?, now))
         };
         self.each(|distribution, origin, record| {
             let seen = record.seen();

@@ -14,10 +14,10 @@ use ports::{Entry, entry};
 use wire::exchange::Failure;
 
 use super::revalidate::{self, Confirmed};
-use super::{Fetch, Sources, Step, object, sample};
-use crate::fill::{Absent, Brings, Sharing};
+use super::{FillTask, Sources, Step, object, sample};
+use crate::buffer::{Absent, Brings, Sharing};
 use crate::manifest::Manifest;
-use crate::origin::Answered;
+use crate::origin::UpstreamResponse;
 use crate::world::comparison::{Comparison, Subject};
 
 /// A stored copy, updated after a 304.
@@ -29,10 +29,10 @@ pub(super) struct Freshened {
     born_at: Moment,
 }
 
-impl Fetch<'_> {
+impl FillTask<'_> {
     /// If a 304 does not confirm the stale copy, the sources are asked again, without validators.
-    pub(super) fn classify_not_modified(&mut self, answer: Box<Answered>) -> Step {
-        let Fetch { world, request, .. } = *self;
+    pub(super) fn classify_not_modified(&mut self, answer: Box<UpstreamResponse>) -> Step {
+        let FillTask { world, request, .. } = *self;
         let confirm = |asked| revalidate::confirmed(world, request, asked, &answer);
         let freshened = match self.revalidation.take().map_or(Confirmed::Another, confirm) {
             Confirmed::Purged => return Step::fail(Absent::Overtaken),
@@ -63,7 +63,7 @@ impl Fetch<'_> {
         &self,
         entry: &Arc<Entry>,
         (as_of, born_at, proof): (LogPosition, Moment, Option<Proof>),
-        answer: &Answered,
+        answer: &UpstreamResponse,
     ) -> Option<Box<Freshened>> {
         let object = &entry.copy()?.object;
         let stored = object.head.unpacked();
@@ -88,12 +88,16 @@ impl Fetch<'_> {
         Some(Box::new(Freshened { entry: entry.clone(), head, tags, terms, born_at }))
     }
 
-    pub(super) fn freshen(&mut self, answer: Answered, freshened: Freshened) -> Step {
+    pub(super) fn freshen(&mut self, answer: UpstreamResponse, freshened: Freshened) -> Step {
         let Freshened { mut entry, head, tags, terms, born_at } = freshened;
         let old = &entry.copy().expect("only copies are freshened").object;
         let revalidated = answer.head.status == http::StatusCode::NOT_MODIFIED;
-        let answer =
-            Answered { head, body_bytes: Some(old.body_bytes), storability: None, ..answer };
+        let answer = UpstreamResponse {
+            head,
+            body_bytes: Some(old.body_bytes),
+            storability: None,
+            ..answer
+        };
         if let Some(key) = self.mark(&answer, terms) {
             // The origin has confirmed the copy for a viewer with a cookie.
             sample::note(
@@ -104,17 +108,17 @@ impl Fetch<'_> {
             );
         }
         self.is_confirmed = self.stale().is_some_and(|it| Arc::ptr_eq(it, &entry));
-        let mut opening = self.opening(answer, tags, terms);
-        opening.revalidated = revalidated;
-        if let (Ok(terms), Sharing::Variant(key)) = (terms, opening.sharing) {
-            let head = self.stored_head(&opening, &opening.head);
-            entry = Arc::new(entry.under(&head, opening.tags.clone(), terms, born_at));
+        let mut fill_head = self.fill_head(answer, tags, terms);
+        fill_head.revalidated = revalidated;
+        if let (Ok(terms), Sharing::Variant(key)) = (terms, fill_head.sharing) {
+            let head = self.stored_head(&fill_head, &fill_head.head);
+            entry = Arc::new(entry.under(&head, fill_head.tags.clone(), terms, born_at));
             if let Some(manifest) = Manifest::of(key, &entry) {
-                opening.brings = Brings::Slices(manifest, None);
+                fill_head.brings = Brings::Slices(manifest, None);
             }
         } else {
-            opening.sharing = Sharing::Nobody("not-storable-any-more");
+            fill_head.sharing = Sharing::Nobody("not-storable-any-more");
         }
-        Step::Store(entry, Arc::new(opening), None)
+        Step::Store(entry, Arc::new(fill_head), None)
     }
 }

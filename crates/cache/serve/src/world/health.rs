@@ -1,4 +1,4 @@
-//! The standing of each origin with this node: its breaker, its usual latencies, and the budget for
+//! The health of each origin, as this node sees it: its breaker, its usual latencies, and the budget for
 //! extra requests.
 //!
 //! Each distribution has its own, also for a server that others name too: its paths, headers and
@@ -22,31 +22,31 @@ use model::{CacheKey, DistributionName, Moment, Origin};
 use ports::{CheckOutcome, OriginError};
 
 use crate::cache_request::Occasion;
-use crate::world::standing::adaptive::AdaptiveLimits;
-use crate::world::standing::limit::Limits;
+use crate::world::health::adaptive::AdaptiveLimits;
+use crate::world::health::limit::Limits;
 
 /// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
 type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
 
 /// What this node has found out about origins, and how much it may ask of them.
 #[derive(Default)]
-pub struct Standings {
+pub struct HealthTable {
     /// Whether this node has lately joined a running mesh, and so may have replaced its shields.
     pub(crate) has_joined: bool,
-    asked: Mutex<BTreeMap<Address<'static>, Arc<Standing>>>,
+    asked: Mutex<BTreeMap<Address<'static>, Arc<OriginHealth>>>,
     /// The origins that fail at other nodes.
     hints: Mutex<BTreeMap<Mark, Fault>>,
     pub(crate) limits: Limits,
     /// That of the regional owners together, by which slow ones are recognised.
-    pub(crate) regionals: Arc<Standing>,
+    pub(crate) regionals: Arc<OriginHealth>,
 }
 
 /// Stands for the address of an origin in gossip, where there is little room.
 pub type Mark = u32;
 
-/// The standing of one origin.
+/// The health of one origin.
 #[derive(Default)]
-pub(crate) struct Standing {
+pub(crate) struct OriginHealth {
     /// Its name and port.
     pub(crate) server: String,
     pub(crate) adaptive: AdaptiveLimits,
@@ -85,20 +85,25 @@ pub struct Sight {
     pub refused: u64,
 }
 
-impl Standings {
-    /// The standings at a node that has just joined its mesh: its share of what origins take counts
+impl HealthTable {
+    /// The table of a node that has just joined its mesh: its share of what origins take counts
     /// once all others have given up theirs.
-    pub fn of_newcomer() -> Standings {
-        Standings { limits: Limits::of_newcomer(), has_joined: true, ..Standings::default() }
+    pub fn of_newcomer() -> HealthTable {
+        HealthTable { limits: Limits::of_newcomer(), has_joined: true, ..HealthTable::default() }
     }
 
     /// Those of a member that has joined shortly before this process.
-    pub fn of_recent_member() -> Standings {
-        Standings { has_joined: true, ..Standings::default() }
+    pub fn of_recent_member() -> HealthTable {
+        HealthTable { has_joined: true, ..HealthTable::default() }
     }
 
-    /// The standing of `origin` for the distribution `site`.
-    pub(crate) fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
+    /// The health of `origin` for the distribution `site`.
+    pub(crate) fn of(
+        &self,
+        site: &DistributionName,
+        origin: &Origin,
+        tls: bool,
+    ) -> Arc<OriginHealth> {
         let address = address_of(site, origin, tls);
         let mut all = lock(&self.asked);
         if let Some(known) = find(&all, &address) {
@@ -117,22 +122,25 @@ impl Standings {
             record.breaker.warn(Moment::START, fault);
         }
         record.checks.hear(Moment::START, hint(!mark_of(&address)));
-        let standing =
-            Arc::new(Standing { server, record: Mutex::new(record), ..Standing::default() });
+        let health = Arc::new(OriginHealth {
+            server,
+            record: Mutex::new(record),
+            ..OriginHealth::default()
+        });
         let (site, name, port, tls) = address;
-        all.insert((site, name.into_owned().into(), port, tls), standing.clone());
-        standing
+        all.insert((site, name.into_owned().into(), port, tls), health.clone());
+        health
     }
 
     /// What this node thinks of `origin`: the worse, if it is asked both with and without TLS.
     pub fn sight(&self, site: &DistributionName, origin: &Origin, now: Moment) -> Sight {
         let mut sight = Sight::default();
         for tls in BTreeSet::from([origin.uses_tls(false), origin.uses_tls(true)]) {
-            let Some(standing) = find(&lock(&self.asked), &address_of(site, origin, tls)) else {
+            let Some(health) = find(&lock(&self.asked), &address_of(site, origin, tls)) else {
                 continue;
             };
-            standing.adaptive.look(now, &mut sight);
-            let record = &mut *lock(&standing.record);
+            health.adaptive.look(now, &mut sight);
+            let record = &mut *lock(&health.record);
             let half = record.latencies.within(now, 0.5);
             let latency = half.zip(record.latencies.within(now, 0.95)).map(<[Duration; 2]>::from);
             sight.latency = sight.latency.max(latency);
@@ -155,8 +163,8 @@ impl Standings {
     pub fn failing(&self, now: Moment) -> Vec<(Mark, Fault)> {
         let mut turns = BTreeMap::<_, usize>::new();
         let mut failing = Vec::new();
-        for (address, standing) in &*lock(&self.asked) {
-            let record = lock(&standing.record);
+        for (address, health) in &*lock(&self.asked) {
+            let record = lock(&health.record);
             let faults = [(record.checks.own_fault(now), Mark::MAX), (record.breaker.trip(), 0)];
             for (fault, flipped) in faults.into_iter().filter_map(|(it, bits)| Some((it?, bits))) {
                 let turn = *turns.entry(address.0.clone()).and_modify(|it| *it += 1).or_default();
@@ -177,9 +185,9 @@ impl Standings {
         if failing.keys().eq(before.keys()) {
             return;
         }
-        for (address, standing) in &*lock(&self.asked) {
+        for (address, health) in &*lock(&self.asked) {
             let mark = mark_of(address);
-            let Record { breaker, checks, .. } = &mut *lock(&standing.record);
+            let Record { breaker, checks, .. } = &mut *lock(&health.record);
             checks.hear(now, failing.get(&!mark).copied());
             match (before.contains_key(&mark), failing.get(&mark)) {
                 (false, Some(fault)) => breaker.warn(now, *fault),
@@ -192,14 +200,17 @@ impl Standings {
 
 /// Forgets the origins of the distributions that have at least the average number: a function can
 /// name any number of them. Those that a request uses stay, and are few.
-fn make_room(all: &mut BTreeMap<Address<'static>, Arc<Standing>>) {
+fn make_room(all: &mut BTreeMap<Address<'static>, Arc<OriginHealth>>) {
     let mut counts = BTreeMap::<_, usize>::new();
     all.keys().for_each(|(site, ..)| *counts.entry(site.clone()).or_default() += 1);
     let average = all.len().div_ceil(counts.len().max(1));
-    all.retain(|(site, ..), standing| counts[site] < average || Arc::strong_count(standing) > 1);
+    all.retain(|(site, ..), health| counts[site] < average || Arc::strong_count(health) > 1);
 }
 
-fn find<'a>(all: &BTreeMap<Address<'a>, Arc<Standing>>, at: &Address<'a>) -> Option<Arc<Standing>> {
+fn find<'a>(
+    all: &BTreeMap<Address<'a>, Arc<OriginHealth>>,
+    at: &Address<'a>,
+) -> Option<Arc<OriginHealth>> {
     all.get(at).cloned()
 }
 
@@ -218,7 +229,7 @@ fn mark_of((site, name, port, tls): &Address<'_>) -> Mark {
     (key.ring_point() >> 32) as Mark
 }
 
-impl Standing {
+impl OriginHealth {
     /// Whether the origin may get another request.
     pub(crate) fn admission(&self, now: Moment) -> Admission {
         lock(&self.record).breaker.admission(now)
@@ -289,7 +300,7 @@ impl Standing {
             Occasion::Completion if record.budget.borrow() => {}
             Occasion::Completion => return None,
         }
-        Some(Sent { pass: record.breaker.send(now), standing: Some(self.clone()) })
+        Some(Sent { pass: record.breaker.send(now), health: Some(self.clone()) })
     }
 
     /// Counts a request as in progress until the result is dropped.
@@ -319,7 +330,7 @@ impl Standing {
 /// A request that waits for the head of its response. If it is dropped, it does not count.
 pub(crate) struct Sent {
     pass: Pass,
-    standing: Option<Arc<Standing>>,
+    health: Option<Arc<OriginHealth>>,
 }
 
 impl Sent {
@@ -334,8 +345,8 @@ impl Sent {
         result: Result<(), Fault>,
         dice: u64,
     ) -> Option<Change> {
-        let standing = self.standing.take()?;
-        let Record { breaker, latencies, failures, .. } = &mut *lock(&standing.record);
+        let health = self.health.take()?;
+        let Record { breaker, latencies, failures, .. } = &mut *lock(&health.record);
         match result {
             Ok(()) => {
                 *failures = Failures::default();
@@ -349,17 +360,17 @@ impl Sent {
 
 impl Drop for Sent {
     fn drop(&mut self) {
-        let Some(standing) = self.standing.take() else { return };
-        lock(&standing.record).breaker.forget(self.pass);
+        let Some(health) = self.health.take() else { return };
+        lock(&health.record).breaker.forget(self.pass);
     }
 }
 
 /// A request in progress.
-pub(crate) struct UnderWay(Arc<Standing>);
+pub(crate) struct UnderWay(Arc<OriginHealth>);
 
 impl UnderWay {
-    /// The standing of its origin.
-    pub(crate) fn standing(&self) -> &Standing {
+    /// The health of its origin.
+    pub(crate) fn health(&self) -> &OriginHealth {
         &self.0
     }
 }

@@ -17,10 +17,10 @@ use model::policy::ShareDespiteCookie;
 use ports::{BodyStream, Chunk};
 use wire::exchange::Mode;
 
+use crate::buffer::reader::discard;
+use crate::buffer::{FillBuffer, FillHead};
 use crate::cache::{keep, lookup};
 use crate::cache_request::{CacheRequest, Purpose};
-use crate::fill::reader::discard;
-use crate::fill::{Fill, Opening};
 use crate::world::World;
 use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject, content_headers};
 
@@ -79,7 +79,7 @@ pub(crate) fn anonymous(
         may_pass: false,
         hedge_id: None,
         interim: None,
-        asked: Method::GET,
+        method: Method::GET,
         slice: None,
         ..plain
     }
@@ -94,7 +94,7 @@ pub(super) fn with_headers(
     key: CacheKey,
     head: &Head,
     terms: Terms,
-    fill: &Arc<Fill>,
+    fill: &Arc<FillBuffer>,
 ) {
     let mut names = caching::implicit_vary(&head.headers);
     if names.is_empty() || head.status != StatusCode::OK || terms.no_cache {
@@ -134,7 +134,7 @@ pub(super) fn with_cookie(
     world: &World,
     request: &CacheRequest,
     key: CacheKey,
-    &Opening { ref head, body_bytes, .. }: &Opening,
+    &FillHead { ref head, body_bytes, .. }: &FillHead,
     body: BodyStream,
 ) -> BodyStream {
     let is_part = head.status == StatusCode::PARTIAL_CONTENT;

@@ -11,24 +11,24 @@ use model::{Moment, RequestHeaders};
 use ports::BodyError;
 use wire::exchange::Failure;
 
+use crate::buffer::blocks::Blocks;
+use crate::buffer::content::Content;
+use crate::buffer::{Absent, FillBuffer, FillHead, Inner, Provenance, Stage};
 use crate::cache_request::CacheBypass;
-use crate::fill::blocks::Blocks;
-use crate::fill::content::Content;
-use crate::fill::{Absent, Fill, Inner, Opening, Provenance, Stage};
 use crate::lend::Loan;
 
 /// Why a write failed: nobody needs the rest of the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Abandoned;
 
-impl Fill {
-    /// A fill that starts at `began_at`, for a request with the fields `asked`.
+impl FillBuffer {
+    /// A fill that starts at `began_at`, for a request with these headers.
     pub(crate) fn start(
         started: Provenance,
         began_at: Moment,
         bypass: CacheBypass,
-        asked: RequestHeaders,
-    ) -> (Arc<Fill>, Writer) {
+        request_headers: RequestHeaders,
+    ) -> (Arc<FillBuffer>, Writer) {
         let inner = Inner {
             stage: Stage::Waiting,
             content: Content::Collected(Blocks::default()),
@@ -39,7 +39,14 @@ impl Fill {
         };
         let inner = Mutex::new(inner);
         let server_error = OnceLock::new();
-        let fill = Arc::new(Fill { started, began_at, bypass, asked, server_error, inner });
+        let fill = Arc::new(FillBuffer {
+            started,
+            began_at,
+            bypass,
+            request_headers,
+            server_error,
+            inner,
+        });
         (fill.clone(), Writer { fill })
     }
 }
@@ -47,25 +54,25 @@ impl Fill {
 /// The writer of a fill. If it is dropped before [`Writer::complete`], the fill is marked as
 /// broken, so a truncated body never looks complete.
 pub(crate) struct Writer {
-    fill: Arc<Fill>,
+    fill: Arc<FillBuffer>,
 }
 
 impl Writer {
     /// The fill being written.
-    pub(crate) fn fill(&self) -> &Arc<Fill> {
+    pub(crate) fn fill(&self) -> &Arc<FillBuffer> {
         &self.fill
     }
 
     /// Publishes the head, and returns it.
-    pub(crate) fn open(&self, opening: Opening) -> Arc<Opening> {
-        let opening = Arc::new(opening);
+    pub(crate) fn open(&self, fill_head: FillHead) -> Arc<FillHead> {
+        let fill_head = Arc::new(fill_head);
         let mut inner = self.fill.lock();
         if inner.content.is_collected() && inner.written_bytes == 0 {
-            inner.content = Content::Collected(Blocks::expecting(opening.body_bytes));
+            inner.content = Content::Collected(Blocks::expecting(fill_head.body_bytes));
         }
-        inner.stage = Stage::Open(opening.clone());
+        inner.stage = Stage::Open(fill_head.clone());
         inner.wake_readers();
-        opening
+        fill_head
     }
 
     /// Stops collecting the body; from now on only a bounded window is held.
@@ -115,8 +122,8 @@ impl Writer {
             return Ok(());
         }
         // This prevents new readers from joining.
-        if let Stage::Open(opening) = &inner.stage {
-            inner.stage = Stage::Broken(opening.clone(), BodyError::GivenUp);
+        if let Stage::Open(fill_head) = &inner.stage {
+            inner.stage = Stage::Broken(fill_head.clone(), BodyError::GivenUp);
         }
         Err(Abandoned)
     }
@@ -134,8 +141,8 @@ impl Writer {
     /// Marks the body as complete.
     pub(crate) fn complete(&self) {
         let mut inner = self.fill.lock();
-        if let Stage::Open(opening) = &inner.stage {
-            inner.stage = Stage::Complete(opening.clone());
+        if let Stage::Open(fill_head) = &inner.stage {
+            inner.stage = Stage::Complete(fill_head.clone());
         }
         inner.wake_readers();
     }
@@ -143,10 +150,10 @@ impl Writer {
     /// Marks the body as complete, and lets readers continue with `loan`. From now on, no
     /// request can join: a viewer who has the last byte may send the next request at once, and that
     /// one must look into the cache.
-    pub(crate) fn complete_with(&self, opening: Arc<Opening>, loan: Loan) {
+    pub(crate) fn complete_with(&self, fill_head: Arc<FillHead>, loan: Loan) {
         let mut inner = self.fill.lock();
         inner.content = Content::Lent(loan);
-        inner.stage = Stage::Complete(opening);
+        inner.stage = Stage::Complete(fill_head);
         inner.wake_readers();
     }
 
@@ -162,8 +169,8 @@ impl Writer {
     /// Marks the body as broken.
     pub(crate) fn break_off(&self, error: impl FnOnce() -> BodyError) {
         let mut inner = self.fill.lock();
-        if let Stage::Open(opening) = &inner.stage {
-            inner.stage = Stage::Broken(opening.clone(), error());
+        if let Stage::Open(fill_head) = &inner.stage {
+            inner.stage = Stage::Broken(fill_head.clone(), error());
             inner.wake_readers();
         }
     }

@@ -13,7 +13,7 @@ use ports::entry::proof::Proof;
 
 use crate::cache::gate::{Gate, Judge};
 use crate::cache_request::CacheRequest;
-use crate::origin::Answered;
+use crate::origin::UpstreamResponse;
 use crate::world::World;
 
 /// A request to revalidate a copy.
@@ -79,7 +79,7 @@ pub(crate) fn confirmed<'a>(
     world: &World,
     request: &CacheRequest,
     revalidation: Revalidation<'a>,
-    answer: &Answered,
+    answer: &UpstreamResponse,
 ) -> Confirmed<'a> {
     let Revalidation { copy, strength, .. } = revalidation;
     let (ours, theirs) = (&copy.object.head.headers.unpack(), &answer.head.headers);

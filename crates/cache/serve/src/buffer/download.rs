@@ -15,9 +15,9 @@ use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
 use model::{CacheKey, Tier};
 use ports::BodyStream;
 
+use crate::buffer::FillBuffer;
+use crate::buffer::cutter::Cutter;
 use crate::cache_request::CacheRequest;
-use crate::fill::Fill;
-use crate::fill::cutter::Cutter;
 use crate::manifest::Manifest;
 use crate::shares::Share;
 
@@ -55,7 +55,7 @@ pub(crate) struct Progress {
     /// The first slice that nobody has asked for; `end` once the body has broken off.
     pub(crate) next: u64,
     /// The slices that were asked for and are not complete.
-    pub(crate) pending: BTreeMap<u64, Arc<Fill>>,
+    pub(crate) pending: BTreeMap<u64, Arc<FillBuffer>>,
     /// The rest of the body, once all of these have had their part.
     pub(crate) rest: oneshot::Receiver<Cutter>,
 }

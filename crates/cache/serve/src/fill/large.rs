@@ -15,11 +15,11 @@ use ports::account::Source;
 use ports::{Body, Entry};
 use wire::exchange::{Failure, Privacy};
 
-use crate::fetch::{Fetch, Step};
-use crate::fill::download::Download;
-use crate::fill::{Brings, Sharing};
+use crate::buffer::download::Download;
+use crate::buffer::{Brings, Sharing};
+use crate::fill::{FillTask, Step};
 use crate::manifest::Manifest;
-use crate::origin::Answered;
+use crate::origin::UpstreamResponse;
 
 /// The slices of a large object that an answer contains.
 pub(super) struct Slices {
@@ -27,10 +27,10 @@ pub(super) struct Slices {
     terms: Terms,
 }
 
-impl Fetch<'_> {
+impl FillTask<'_> {
     /// The slices in an answer, if it is to be stored in slices. If so, or if it is a range with
     /// every byte that others may get too, it gets the head of the whole object.
-    pub(super) fn slices_of(&self, answer: &mut Answered) -> Option<Slices> {
+    pub(super) fn slices_of(&self, answer: &mut UpstreamResponse) -> Option<Slices> {
         match answer.head.status {
             StatusCode::OK if answer.source == Source::Origin => self.slices_of_whole(answer),
             StatusCode::PARTIAL_CONTENT => self.slices_of_part(answer),
@@ -38,7 +38,7 @@ impl Fetch<'_> {
         }
     }
 
-    fn slices_of_whole(&self, answer: &Answered) -> Option<Slices> {
+    fn slices_of_whole(&self, answer: &UpstreamResponse) -> Option<Slices> {
         let request = self.request;
         let head = &answer.head;
         if !caching::is_better_sliced(head.status, &head.headers, answer.body_bytes) {
@@ -63,7 +63,7 @@ impl Fetch<'_> {
         self.slices(head, answer.privacy, Part::whole(length))
     }
 
-    fn slices_of_part(&self, answer: &mut Answered) -> Option<Slices> {
+    fn slices_of_part(&self, answer: &mut UpstreamResponse) -> Option<Slices> {
         let request = self.request;
         let is_unasked = request.slice.is_none()
             && (answer.source == Source::Origin || answer.privacy == Privacy::Private);
@@ -121,16 +121,20 @@ impl Fetch<'_> {
     }
 
     /// Makes the manifest, and hands the body to the waiting requests, which read on as they need.
-    pub(super) fn split(&mut self, mut answer: Answered, Slices { part, terms }: Slices) -> Step {
+    pub(super) fn split(
+        &mut self,
+        mut answer: UpstreamResponse,
+        Slices { part, terms }: Slices,
+    ) -> Step {
         let policy = &self.request.behavior().cache_policy;
         let tags = self.tags(&answer.head, caching::states_lifetime(&answer.head.headers, policy));
         let body = mem::replace(&mut answer.body, Body::Empty).into_stream();
         self.mark(&answer, Ok(terms));
-        let mut opening = self.opening(answer, tags, Ok(terms));
-        let mut copy = self.copy(&opening, &opening.head, terms, Vec::new());
+        let mut fill_head = self.fill_head(answer, tags, Ok(terms));
+        let mut copy = self.copy(&fill_head, &fill_head.head, terms, Vec::new());
         copy.object.body_bytes = part.length;
         let entry = Arc::new(Entry::Manifest(copy));
-        let Sharing::Variant(key) = opening.sharing else { unreachable!("it has terms") };
+        let Sharing::Variant(key) = fill_head.sharing else { unreachable!("it has terms") };
         let Some(manifest) = Manifest::of(key, &entry) else {
             return Step::fail(Failure::Unreachable);
         };
@@ -138,7 +142,7 @@ impl Fetch<'_> {
         let object = (manifest.clone(), self.key.tier);
         let share = self.resources.share.take();
         let download = Download::begin(downloads, self.request, object, part, body, share);
-        opening.brings = Brings::Slices(manifest, Some(download));
-        Step::Store(entry, Arc::new(opening), None)
+        fill_head.brings = Brings::Slices(manifest, Some(download));
+        Step::Store(entry, Arc::new(fill_head), None)
     }
 }

@@ -10,7 +10,7 @@ use model::CacheKey;
 use model::limits::HIT_FOR_MISS;
 
 use crate::cache_request::CacheRequest;
-use crate::fetch::sample;
+use crate::fill::sample;
 use crate::world::World;
 use crate::world::marks::{Credentials, Uncacheable};
 
@@ -101,7 +101,7 @@ pub(crate) fn note_passed(
 ) -> Result<Terms, Unstorable> {
     let terms = request.terms_by(storability);
     let is_disabled = request.behavior().cache_policy.is_disabled();
-    let lacks_head = request.asked == Method::HEAD && matches!(status.as_u16(), 405 | 501);
+    let lacks_head = request.method == Method::HEAD && matches!(status.as_u16(), 405 | 501);
     if !is_disabled && !lacks_head && (terms.is_ok() || storability.anonymous.is_err()) {
         note(world, request, key, status, terms);
     }

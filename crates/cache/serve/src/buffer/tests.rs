@@ -7,11 +7,11 @@ use model::Moment;
 use model::limits::FILL_WINDOW_BYTES;
 use ports::Chunk;
 
-use crate::fill::reader::Reader;
-use crate::fill::writer::{Abandoned, Writer};
-use crate::fill::*;
+use crate::buffer::reader::Reader;
+use crate::buffer::writer::{Abandoned, Writer};
+use crate::buffer::*;
 
-fn opening(sharing: Sharing) -> Opening {
+fn fill_head(sharing: Sharing) -> FillHead {
     let head = Head {
         status: StatusCode::OK,
         headers: HeaderMap::new(),
@@ -21,17 +21,17 @@ fn opening(sharing: Sharing) -> Opening {
         initial_age: Duration::ZERO,
         proof_age: Duration::ZERO,
     };
-    Opening { sharing, ..Opening::shared(CacheKey::of(&[]), head, Tags::NONE, None) }
+    FillHead { sharing, ..FillHead::shared(CacheKey::of(&[]), head, Tags::NONE, None) }
 }
 
-fn start(applied: u64) -> (Arc<Fill>, Writer) {
+fn start(applied: u64) -> (Arc<FillBuffer>, Writer) {
     let as_of = LogPosition::new(0, applied);
     let started = Provenance { as_of, tags: Tags::NONE, proof: Proof::at(Moment::START) };
-    Fill::start(started, Moment::START, CacheBypass::None, Default::default())
+    FillBuffer::start(started, Moment::START, CacheBypass::None, Default::default())
 }
 
-fn shared() -> Opening {
-    opening(Sharing::Variant(CacheKey::of(&[])))
+fn shared() -> FillHead {
+    fill_head(Sharing::Variant(CacheKey::of(&[])))
 }
 
 fn push(writer: &Writer, text: &'static str) -> Option<Result<(), Abandoned>> {
@@ -83,7 +83,7 @@ fn a_writer_that_vanishes_before_the_head_fails_everyone() {
     drop(writer);
     assert!(read(&mut reader).unwrap().unwrap().is_err(), "no body looks complete");
     assert_eq!(
-        reader.opening().now_or_never().unwrap().err(),
+        reader.fill_head().now_or_never().unwrap().err(),
         Some(Absent::Failed(Failure::Unreachable))
     );
 }
@@ -156,7 +156,7 @@ fn without_retention_a_fill_nobody_reads_is_given_up_and_with_it_goes_on() {
 fn what_is_not_shared_is_not_joined_and_provenance_moves_with_the_head() {
     let (fill, writer) = start(9);
     assert_eq!(fill.provenance().as_of.index(), 9);
-    writer.open(opening(Sharing::Nobody("no-store")));
+    writer.open(fill_head(Sharing::Nobody("no-store")));
     assert_eq!(fill.provenance().as_of.index(), 3);
     assert!(fill.join().is_none());
 }

@@ -13,15 +13,15 @@ use ports::account::Source;
 use ports::entry::proof::Proof;
 use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Entry};
 
-use super::{Abort, Fetch, Sources, Step, Target, resume};
+use super::{Abort, FillTask, Sources, Step, Target, resume};
+use crate::buffer::{FillHead, Sharing};
 use crate::cache_request::{CacheRequest, Occasion};
-use crate::fill::{Opening, Sharing};
 use crate::lend::Loan;
 use crate::lineage::Lineage;
 
 /// A body that is arriving.
 pub(super) struct Transfer {
-    opening: Arc<Opening>,
+    fill_head: Arc<FillHead>,
     body: BodyStream,
     /// `None` if it is not to be stored.
     parts: Option<EntryParts>,
@@ -40,55 +40,55 @@ pub(super) enum EntryParts {
     Derived(DerivedKind, Box<Lineage>),
 }
 
-impl Fetch<'_> {
+impl FillTask<'_> {
     /// A body that is here already needs no reservation, and no reader waits for its pieces.
     pub(super) fn take_body(
         &mut self,
-        opening: Opening,
+        fill_head: FillHead,
         body: Body,
         parts: Option<EntryParts>,
     ) -> Step {
         let (chunks, bytes) = match &body {
-            Body::Whole { chunks, bytes } if self.expected_bytes(&opening) == Some(*bytes) => {
+            Body::Whole { chunks, bytes } if self.expected_bytes(&fill_head) == Some(*bytes) => {
                 (chunks, *bytes)
             }
-            _ => return self.open(opening, body.into_stream(), parts),
+            _ => return self.open(fill_head, body.into_stream(), parts),
         };
         if let Some(parts) = parts {
             // A piece would keep its whole buffer in memory. A small one is copied anyway.
             let pieces = chunks.iter().flat_map(|it| it.chunks(CHUNK_BYTES_MAX));
             let copies = || pieces.map(Bytes::copy_from_slice).collect();
             let blocks = if Object::packs(bytes) { chunks.to_vec() } else { copies() };
-            if let Some(entry) = self.entry(parts, &opening, &opening.head, blocks) {
-                return Step::Store(entry, Arc::new(opening), None);
+            if let Some(entry) = self.entry(parts, &fill_head, &fill_head.head, blocks) {
+                return Step::Store(entry, Arc::new(fill_head), None);
             }
-        } else if opening.is_private() && bytes <= CHUNK_BYTES_MAX as u64 {
-            self.writer.complete_with(Arc::new(opening), Loan::Own(chunks.clone()));
+        } else if fill_head.is_private() && bytes <= CHUNK_BYTES_MAX as u64 {
+            self.writer.complete_with(Arc::new(fill_head), Loan::Own(chunks.clone()));
             return Step::Done;
         }
-        self.open(opening, body.into_stream(), None)
+        self.open(fill_head, body.into_stream(), None)
     }
 
     /// Publishes the head, and reserves the memory for a body that is to be stored.
     pub(super) fn open(
         &mut self,
-        mut opening: Opening,
+        mut fill_head: FillHead,
         body: BodyStream,
         mut parts: Option<EntryParts>,
     ) -> Step {
         // All of it at once, so that collecting it does not fail half-way.
-        self.reserve(&mut parts, opening.body_bytes.unwrap_or_default());
-        opening.is_stored &= parts.is_some();
+        self.reserve(&mut parts, fill_head.body_bytes.unwrap_or_default());
+        fill_head.is_stored &= parts.is_some();
         // The origin is not asked again for what it has made for one request.
         let may_resume = self.is_object()
-            && !opening.is_private()
-            && opening.head.status != StatusCode::PARTIAL_CONTENT;
+            && !fill_head.is_private()
+            && fill_head.head.status != StatusCode::PARTIAL_CONTENT;
         Step::Stream(Box::new(Transfer {
             may_switch: may_resume
-                && matches!(opening.sharing, Sharing::Variant(_))
-                && !self.has_slow_source(&opening),
+                && matches!(fill_head.sharing, Sharing::Variant(_))
+                && !self.has_slow_source(&fill_head),
             is_broken: false,
-            opening: self.writer.open(opening),
+            fill_head: self.writer.open(fill_head),
             body,
             parts,
             weakened: None,
@@ -97,7 +97,7 @@ impl Fetch<'_> {
     }
 
     pub(super) async fn stream(&mut self, mut transfer: Box<Transfer>) -> Step {
-        let expected = self.expected_bytes(&transfer.opening);
+        let expected = self.expected_bytes(&transfer.fill_head);
         let end = loop {
             let chunk = match transfer.body.next().await {
                 Some(Ok(Chunk::Data(chunk))) => chunk,
@@ -110,30 +110,30 @@ impl Fetch<'_> {
                 break Err(Abort::Abandoned);
             }
             let bytes = self.writer.written_bytes() + chunk.len() as u64;
-            if transfer.parts.is_some() && transfer.opening.body_bytes < Some(bytes) {
+            if transfer.parts.is_some() && transfer.fill_head.body_bytes < Some(bytes) {
                 self.reserve(&mut transfer.parts, bytes);
             }
             if expected == Some(bytes)
                 && let Some(entry) = self.collect(&mut transfer, &chunk)
             {
-                return Step::Store(entry, transfer.opening, Some(transfer.body));
+                return Step::Store(entry, transfer.fill_head, Some(transfer.body));
             }
             if self.writer.push(chunk).await.is_err() {
                 break Err(Abort::Abandoned);
             }
             if transfer.may_switch
                 && expected != Some(bytes)
-                && self.has_slow_source(&transfer.opening)
+                && self.has_slow_source(&transfer.fill_head)
             {
                 return Step::Resume(transfer);
             }
         };
         transfer.is_broken = true;
-        self.note_size(&transfer.opening);
+        self.note_size(&transfer.fill_head);
         match end {
             _ if expected.map_or(end.is_ok(), |bytes| bytes == self.writer.written_bytes()) => {
                 let entry = self.collect(&mut transfer, &Bytes::new());
-                entry.map_or(Step::Done, |entry| Step::Store(entry, transfer.opening, None))
+                entry.map_or(Step::Done, |entry| Step::Store(entry, transfer.fill_head, None))
             }
             Ok(()) | Err(Abort::Broken) => Step::Resume(transfer),
             Err(reason) => Step::Abort(reason),
@@ -141,7 +141,7 @@ impl Fetch<'_> {
     }
 
     pub(super) async fn resume(&mut self, mut transfer: Box<Transfer>) -> Step {
-        let Opening { head, source, sharing, .. } = &*transfer.opening;
+        let FillHead { head, source, sharing, .. } = &*transfer.fill_head;
         let is_from_origin = *source == Source::Origin;
         let failed = Step::Abort(if is_from_origin { Abort::GivenUp } else { Abort::Broken });
         let (Sources::Route(route), 1..) = (&mut self.sources, transfer.resumes_left) else {
@@ -184,12 +184,12 @@ impl Fetch<'_> {
         }
     }
 
-    fn expected_bytes(&self, Opening { head, body_bytes, .. }: &Opening) -> Option<u64> {
+    fn expected_bytes(&self, FillHead { head, body_bytes, .. }: &FillHead) -> Option<u64> {
         if self.is_object() { caching::stated_length(&head.headers) } else { *body_bytes }
     }
 
-    fn has_slow_source(&self, opening: &Opening) -> bool {
-        matches!(&opening.source, Source::Peer(name, _) if self.world.outliers.is_ejected(name))
+    fn has_slow_source(&self, fill_head: &FillHead) -> bool {
+        matches!(&fill_head.source, Source::Peer(name, _) if self.world.outliers.is_ejected(name))
     }
 
     fn is_object(&self) -> bool {
@@ -207,8 +207,10 @@ impl Fetch<'_> {
     }
 
     /// Remembers whether a body whose length was unknown is too large to be stored.
-    fn note_size(&self, opening: &Opening) {
-        let (Sharing::Variant(key), None) = (opening.sharing, opening.body_bytes) else { return };
+    fn note_size(&self, fill_head: &FillHead) {
+        let (Sharing::Variant(key), None) = (fill_head.sharing, fill_head.body_bytes) else {
+            return;
+        };
         let fills = &self.world.fills;
         match self.writer.written_bytes() > fills.body_bytes_max() {
             true => fills.marks.too_large.set(key, (), self.world.host.now(), HIT_FOR_MISS),
@@ -220,14 +222,14 @@ impl Fetch<'_> {
     fn collect(&self, transfer: &mut Transfer, last: &Bytes) -> Option<Arc<Entry>> {
         let parts = transfer.parts.take()?;
         let blocks = self.writer.collected_and(last)?;
-        let head = transfer.weakened.as_deref().unwrap_or(&transfer.opening.head);
-        self.entry(parts, &transfer.opening, head, blocks)
+        let head = transfer.weakened.as_deref().unwrap_or(&transfer.fill_head.head);
+        self.entry(parts, &transfer.fill_head, head, blocks)
     }
 
     fn entry(
         &self,
         parts: EntryParts,
-        opening: &Opening,
+        fill_head: &FillHead,
         head: &Head,
         blocks: Vec<Bytes>,
     ) -> Option<Arc<Entry>> {
@@ -235,12 +237,12 @@ impl Fetch<'_> {
             EntryParts::Object(_) if self.expected().is_some_and(|it| !it.has_body(&blocks)) => {
                 return None;
             }
-            EntryParts::Object(terms) => Entry::Object(self.copy(opening, head, terms, blocks)),
+            EntryParts::Object(terms) => Entry::Object(self.copy(fill_head, head, terms, blocks)),
             EntryParts::Slice(terms) => {
                 // Purges match the manifest's URL and tags (rule R16).
-                let url = self.request.resolved.kept.clone();
+                let url = self.request.resolved.stored_url.clone();
                 let head = head.with(HeaderMap::new());
-                let object = Object::new(url, opening.tags.clone(), &head, blocks);
+                let object = Object::new(url, fill_head.tags.clone(), &head, blocks);
                 Entry::Slice(CachedResponse::new(object, terms))
             }
             EntryParts::Derived(kind, lineage) => {

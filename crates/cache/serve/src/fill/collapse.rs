@@ -7,11 +7,11 @@ use model::object::Head;
 use model::{CacheKey, Tags};
 use ports::entry::proof::Proof;
 
+use crate::buffer::reader::Reader;
+use crate::buffer::writer::Writer;
+use crate::buffer::{FillBuffer, Provenance};
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::fill::reader::Reader;
-use crate::fill::writer::Writer;
-use crate::fill::{Fill, Provenance};
 use crate::world::World;
 use crate::world::fills::FillKey;
 
@@ -60,7 +60,7 @@ impl Wanted<'_> {
         world: &World,
         judge: &Judge<'_>,
         fits: impl Fn(&Head, CacheKey) -> bool,
-        may_lead: impl FnOnce(Option<&Arc<Fill>>) -> Result<(), E>,
+        may_lead: impl FnOnce(Option<&Arc<FillBuffer>>) -> Result<(), E>,
     ) -> Result<Collapsed, E> {
         let mut running = world.fills.shard(&self.key.key);
         let fill = running.get(&self.key);
@@ -81,7 +81,7 @@ impl Wanted<'_> {
         let now = world.host.now();
         let own = Provenance { as_of, tags: Tags::NONE, proof: Proof::at(now) };
         let (fill, writer) =
-            Fill::start(provenance.unwrap_or(own), now, bypass, request.headers.clone());
+            FillBuffer::start(provenance.unwrap_or(own), now, bypass, request.headers.clone());
         let reader = fill.join().expect("a fill that has just started has room for its reader");
         Lead { writer, reader, key, is_shared: false, aliases: Vec::new() }
     }

@@ -10,21 +10,21 @@ use ports::account::Source;
 use wire::exchange::{Failure, Privacy};
 
 use super::stream::EntryParts;
-use super::{Fetch, Step};
+use super::{FillTask, Step};
+use crate::buffer::cutter::Cutter;
+use crate::buffer::{Absent, FillHead};
 use crate::cache::gate::Judge;
-use crate::fill::cutter::Cutter;
-use crate::fill::{Absent, Opening};
 use crate::manifest::Manifest;
-use crate::origin::Answered;
+use crate::origin::UpstreamResponse;
 
-impl Fetch<'_> {
+impl FillTask<'_> {
     pub(super) async fn classify_slice(
         &mut self,
         manifest: &Manifest,
         number: u64,
-        answer: Box<Answered>,
+        answer: Box<UpstreamResponse>,
     ) -> Step {
-        let Fetch { world, request, .. } = *self;
+        let FillTask { world, request, .. } = *self;
         let status = answer.head.status;
         // These say nothing about the object.
         if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
@@ -36,7 +36,7 @@ impl Fetch<'_> {
         let Some(range) = range_of(world.ledger.state().secret(), manifest, number, &answer) else {
             return Step::fail(Absent::OtherVersion);
         };
-        let Answered { head, bypass, body, privacy, .. } = *answer;
+        let UpstreamResponse { head, bypass, body, privacy, .. } = *answer;
         if manifest.is_dated() {
             world.ledger.reach(head.as_of.max(manifest.head.as_of), CATCH_UP).await;
             if request.has_origin_group() || !Judge::new(world, request).joins(manifest, head.as_of)
@@ -45,16 +45,16 @@ impl Fetch<'_> {
             }
         }
         let is_stale = privacy == Privacy::Stale;
-        let opening = Opening { bypass, is_stale, ..opening(manifest, number, head) };
+        let fill_head = FillHead { bypass, is_stale, ..fill_head(manifest, number, head) };
         let body = Cutter::new(body.into_stream(), range).cut(range.bytes(), None);
-        self.open(opening, body, Some(EntryParts::Slice(manifest.copy().terms)))
+        self.open(fill_head, body, Some(EntryParts::Slice(manifest.copy().terms)))
     }
 }
 
 /// What is known of slice `number`, which arrives in a response with `head`.
-pub(super) fn opening(manifest: &Manifest, number: u64, head: Head) -> Opening {
+pub(super) fn fill_head(manifest: &Manifest, number: u64, head: Head) -> FillHead {
     let tags = manifest.copy().object.tags.clone();
-    Opening::shared(manifest.slice_key(number), head, tags, Some(manifest.slice_bytes(number)))
+    FillHead::shared(manifest.slice_key(number), head, tags, Some(manifest.slice_bytes(number)))
 }
 
 /// The bytes of slice `number`, if `answer` has just these, of the right version.
@@ -62,7 +62,7 @@ fn range_of(
     secret: &Secret,
     manifest: &Manifest,
     number: u64,
-    answer: &Answered,
+    answer: &UpstreamResponse,
 ) -> Option<ByteRange> {
     let object = &manifest.copy().object;
     let Head { status, headers, .. } = &answer.head;

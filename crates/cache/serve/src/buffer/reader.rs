@@ -15,27 +15,27 @@ use model::object::Head;
 use ports::account::Reading;
 use ports::{Body, BodyError, BodyStream, Chunk};
 
-use crate::fill::content::Content;
-use crate::fill::{Absent, Fill, Inner, Opening, Sharing, Slot, Stage};
+use crate::buffer::content::Content;
+use crate::buffer::{Absent, FillBuffer, FillHead, Inner, Sharing, Slot, Stage};
 use crate::lend::Loan;
 
 /// The reader of a fill: it gets the head, then the body as a stream.
 #[derive(Debug)]
 pub(crate) struct Reader {
-    pub(super) fill: Arc<Fill>,
+    pub(super) fill: Arc<FillBuffer>,
     pub(super) id: u64,
     /// What hashes the body on the way.
     pub(super) reading: Option<Arc<Reading>>,
 }
 
-impl Fill {
+impl FillBuffer {
     /// A reader from the first byte; `None` if bytes are gone, the response is not shared, or there
     /// are too many readers.
     pub(crate) fn join(self: &Arc<Self>) -> Option<Reader> {
         self.join_if(|_, _| true)
     }
 
-    /// Like [`Fill::join`], but if the head has arrived, it must fit.
+    /// Like [`FillBuffer::join`], but if the head has arrived, it must fit.
     pub(crate) fn join_if(
         self: &Arc<Self>,
         fits: impl Fn(&Head, CacheKey) -> bool,
@@ -43,8 +43,8 @@ impl Fill {
         let mut inner = self.lock();
         let open = match &inner.stage {
             Stage::Waiting => true,
-            Stage::Open(opening) => match opening.sharing {
-                Sharing::Variant(key) => fits(&opening.head, key),
+            Stage::Open(fill_head) => match fill_head.sharing {
+                Sharing::Variant(key) => fits(&fill_head.head, key),
                 Sharing::Nobody(_) | Sharing::Private(_) => false,
             },
             Stage::Complete(_) | Stage::Broken(..) | Stage::Absent(_) => false,
@@ -62,7 +62,7 @@ impl Fill {
 
 impl Reader {
     /// The fill that is read.
-    pub(crate) fn fill(&self) -> &Fill {
+    pub(crate) fn fill(&self) -> &FillBuffer {
         &self.fill
     }
 
@@ -88,13 +88,13 @@ impl Reader {
     }
 
     /// Waits for the head.
-    pub(crate) async fn opening(&self) -> Result<Arc<Opening>, Absent> {
+    pub(crate) async fn fill_head(&self) -> Result<Arc<FillHead>, Absent> {
         poll_fn(|context| {
             let mut inner = self.fill.lock();
             match &inner.stage {
-                Stage::Open(opening) | Stage::Complete(opening) | Stage::Broken(opening, _) => {
-                    Poll::Ready(Ok(opening.clone()))
-                }
+                Stage::Open(fill_head)
+                | Stage::Complete(fill_head)
+                | Stage::Broken(fill_head, _) => Poll::Ready(Ok(fill_head.clone())),
                 Stage::Absent(absent) => Poll::Ready(Err(*absent)),
                 Stage::Waiting => {
                     self.sleep(&mut inner, context);

@@ -21,21 +21,21 @@ use ports::account::Source;
 use wire::exchange::Privacy;
 use wire::transfer::Filter;
 
+use crate::buffer::FillHead;
 use crate::cache::file::{self, is_keepable};
 use crate::cache::gate::{Gate, Judge};
 use crate::cache::{keep, lookup};
-use crate::fetch::freshen::Freshened;
-use crate::fetch::{Fetch, Step, transcode};
-use crate::fill::Opening;
-use crate::origin::Answered;
+use crate::fill::freshen::Freshened;
+use crate::fill::{FillTask, Step, transcode};
+use crate::origin::UpstreamResponse;
 use crate::transfer::search::{Fallback, Search};
 use crate::transfer::{self, is_intact, offer};
 
-impl Fetch<'_> {
+impl FillTask<'_> {
     /// Whether `answer` says that the origin lacks what may be a versioned file. For a site that
     /// keeps none, that is only counted.
     #[inline]
-    pub(super) fn is_lost(&self, answer: &Answered) -> bool {
+    pub(super) fn is_lost(&self, answer: &UpstreamResponse) -> bool {
         let site = &self.request.resolved.distribution;
         if site.versioned_files.is_on() {
             return (answer.head.status == StatusCode::GONE || self.is_missing(answer))
@@ -43,7 +43,7 @@ impl Fetch<'_> {
 // A backup or a drained member of a pool answers for one viewer only.
 && caching::vary(&answer.head.headers) != Vary::Any;
         }
-        let path = &self.request.resolved.kept.path;
+        let path = &self.request.resolved.stored_url.path;
         if answer.source == Source::Origin
             && self.is_missing(answer)
             && versioned::may_be_versioned(&VersionedFiles::Hashed(true), path)
@@ -56,9 +56,9 @@ impl Fetch<'_> {
     /// The next step if a copy of the file is served in place of `answer`.
     pub(super) async fn keep_instead(
         &mut self,
-        mut answer: Box<Answered>,
-    ) -> ControlFlow<Step, Box<Answered>> {
-        let Fetch { world, request, .. } = *self;
+        mut answer: Box<UpstreamResponse>,
+    ) -> ControlFlow<Step, Box<UpstreamResponse>> {
+        let FillTask { world, request, .. } = *self;
         let is_gone = answer.head.status == StatusCode::GONE;
         let is_from_origin = answer.source == Source::Origin;
         let is_for_all = !is_gone || self.is_gone_for_all(&answer);
@@ -111,9 +111,12 @@ impl Fetch<'_> {
         may_search: bool,
         takes_any: bool,
     ) -> Option<(CacheKey, Arc<Entry>)> {
-        let Fetch { world, request, .. } = *self;
+        let FillTask { world, request, .. } = *self;
         if !Judge::new(world, request).is_vouched_for()
-            || world.ledger.pending_change(&request.resolved.kept, None, Duration::ZERO).is_some()
+            || world
+                .ledger
+                .pending_change(&request.resolved.stored_url, None, Duration::ZERO)
+                .is_some()
         {
             return None;
         }
@@ -150,7 +153,7 @@ impl Fetch<'_> {
     }
 
     /// The copy in `entry` with a new lifetime. `answer` then has the fields that renew it.
-    fn renewed(&self, entry: &Arc<Entry>, answer: &mut Answered) -> Option<Box<Freshened>> {
+    fn renewed(&self, entry: &Arc<Entry>, answer: &mut UpstreamResponse) -> Option<Box<Freshened>> {
         let copy = entry.copy()?;
         let judge = Judge::new(self.world, self.request);
         let (Gate::Serve(permit), true) = (judge.copy(copy), judge.is_vouched_for()) else {
@@ -171,7 +174,7 @@ impl Fetch<'_> {
 
     /// Stores `answer` only as one more variant: under another list of fields, the others would be
     /// lost. Those in the slots of the file are found without a list.
-    fn protect_variants(&self, answer: &mut Answered) {
+    fn protect_variants(&self, answer: &mut UpstreamResponse) {
         let mut known = lookup::selectors(self.world, &self.request.key);
         let headers = &mut answer.head.headers;
         let has_new =
@@ -189,15 +192,15 @@ impl Fetch<'_> {
 
     /// Whether fields that `answer` does not name select copies, which no other request can find. It
     /// says so once in a while, since these may be purged already.
-    fn may_have_other_variants(&self, answer: &Answered) -> bool {
-        let Fetch { world, request, .. } = *self;
+    fn may_have_other_variants(&self, answer: &UpstreamResponse) -> bool {
+        let FillTask { world, request, .. } = *self;
         let own = caching::selectors(&answer.head.headers).into_fields();
         lookup::selectors(world, &request.key).iter().any(|name| !own.contains(name))
             && world.fills.marks.gone.add(request.key, (), world.host.now(), HIT_FOR_MISS)
     }
 
     /// Whether `answer` is a 410 that is not about one viewer's session.
-    fn is_gone_for_all(&self, answer: &Answered) -> bool {
+    fn is_gone_for_all(&self, answer: &UpstreamResponse) -> bool {
         answer.head.status == StatusCode::GONE
             && (!self.request.has_credentials() || self.request.terms(&answer.head).is_ok())
     }
@@ -205,7 +208,7 @@ impl Fetch<'_> {
     /// Purges the file, so that no later 404 brings back a copy: not even that of a node that is
     /// down now.
     fn end_keeping(&self) {
-        let url = &self.request.resolved.kept;
+        let url = &self.request.resolved.stored_url;
         let scopes = vec![Scope::Url { host: Some(url.host.clone()), path: url.path.clone() }];
         let purge =
             Invalidation { distribution: url.distribution.clone(), scopes, effect: Effect::Hard };
@@ -225,23 +228,23 @@ impl Fetch<'_> {
 
     /// Gives a second node a versioned file that is new, is kept from now on, or is good again after
     /// a soft purge.
-    pub(super) fn replicate(&self, key: CacheKey, entry: &Entry, opening: &Opening) {
+    pub(super) fn replicate(&self, key: CacheKey, entry: &Entry, fill_head: &FillHead) {
         if !is_keepable(entry) || !self.world.tiers.may_vote() {
             return;
         }
         let is_unchanged = self.stale().and_then(|it| it.copy()).is_some_and(|old| {
             let is_renewed =
-                opening.revalidated || old.object.tags.is_kept() && opening.tags.is_kept();
-            is_renewed && old.object.head.as_of == opening.head.as_of
+                fill_head.revalidated || old.object.tags.is_kept() && fill_head.tags.is_kept();
+            is_renewed && old.object.head.as_of == fill_head.head.as_of
         });
-        if opening.source != Source::Origin || is_unchanged {
+        if fill_head.source != Source::Origin || is_unchanged {
             return;
         }
-        let Fetch { world, request, .. } = *self;
+        let FillTask { world, request, .. } = *self;
         let mut keys = vec![key, request.key];
         keys.dedup();
         if !file::keys(request).contains(&key) {
-            if file::may_be_spare(request, &opening.head.headers) {
+            if file::may_be_spare(request, &fill_head.head.headers) {
                 keep::spare(world, request, entry);
             }
             keys.push(file::spare_key(request));
@@ -249,13 +252,13 @@ impl Fetch<'_> {
         offer::replicate(world, keys);
     }
 
-    fn is_missing(&self, answer: &Answered) -> bool {
+    fn is_missing(&self, answer: &UpstreamResponse) -> bool {
         let resolved = &self.request.resolved;
         let status = answer.head.status;
         // Most answers are a 200 for something else than a script.
         let may_be = status != StatusCode::OK
             || resolved.distribution.versioned_files.is_on()
-            || resolved.kept.path.as_str().ends_with(".js");
+            || resolved.stored_url.path.as_str().ends_with(".js");
         let origin = || resolved.distribution.origin_of(resolved.behavior());
         may_be && versioned::is_missing(status, &answer.head.headers, origin())
     }

@@ -10,7 +10,7 @@ use model::{Moment, Party};
 use ports::{Host, OriginError};
 
 use super::lock;
-use crate::fill::Fill;
+use crate::buffer::FillBuffer;
 
 /// Decides whether another request may be sent.
 pub(crate) trait Capacity: Default {
@@ -39,7 +39,7 @@ pub(crate) struct State<C: Capacity> {
 /// The fill that a request to an origin is for.
 #[derive(Clone)]
 pub(crate) struct FillDemand {
-    pub(crate) fill: Arc<Fill>,
+    pub(crate) fill: Arc<FillBuffer>,
     /// How many of its readers are no viewers.
     pub(crate) own_readers: usize,
 }

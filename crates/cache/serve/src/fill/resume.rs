@@ -15,12 +15,12 @@ use model::fields::stored;
 use model::object::Head;
 use ports::BodyStream;
 
+use crate::buffer::cutter::Cutter;
+use crate::buffer::writer::Writer;
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheRequest, Occasion};
-use crate::fetch::ask;
-use crate::fill::cutter::Cutter;
-use crate::fill::writer::Writer;
-use crate::origin::{Answered, Known};
+use crate::fill::ask;
+use crate::origin::{Known, UpstreamResponse};
 use crate::route::Route;
 use crate::world::World;
 
@@ -49,7 +49,7 @@ pub(crate) async fn rest(
     };
     let same = is_same_response(head, &answered.head);
     // Rule R3: purges find the body by the first response's tags, so the rest may have no others.
-    let (secret, host) = (*world.ledger.state().secret(), &request.resolved.asked.host);
+    let (secret, host) = (*world.ledger.state().secret(), &request.resolved.requested_url.host);
     let known = caching::tags(&secret, host, &head.headers).ok()?;
     let tags = caching::tags(&secret, host, &answered.head.headers).ok()?;
     if !same || known.union(&tags) != known {
@@ -74,7 +74,7 @@ async fn first_answer(
     request: &CacheRequest,
     known: Known<'_>,
     route: &mut Route,
-) -> Option<Box<Answered>> {
+) -> Option<Box<UpstreamResponse>> {
     loop {
         let upstream = route.next_upstream(world.tiers)?;
         if let Some(reply) = ask::one(world, request, known, route, upstream, None).await {

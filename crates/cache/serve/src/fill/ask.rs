@@ -17,10 +17,10 @@ use ports::resolved::Detour;
 use ports::{Body, BodyError, BodyStream, PeerAnswer, PeerError};
 use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
+use crate::buffer::FillBuffer;
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
-use crate::fill::Fill;
 use crate::legacy;
-use crate::origin::{self, Answered, Known};
+use crate::origin::{self, Known, UpstreamResponse};
 use crate::race::{best, within};
 use crate::route::{Route, Upstream};
 use crate::world::World;
@@ -33,7 +33,7 @@ const CACHE_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKGROUND_PROTOCOL: u16 = 6;
 
 /// What a source answered; `None` means that the next one must be asked.
-pub(crate) type Reply = Option<Result<Box<Answered>, Failure>>;
+pub(crate) type Reply = Option<Result<Box<UpstreamResponse>, Failure>>;
 
 /// Asks `upstream`, which was the next on `route`.
 pub(super) async fn one(
@@ -42,7 +42,7 @@ pub(super) async fn one(
     known: Known<'_>,
     route: &mut Route,
     upstream: Upstream,
-    fill: Option<&Arc<Fill>>,
+    fill: Option<&Arc<FillBuffer>>,
 ) -> Reply {
     let question = |tier| next_question(route, world, request, known, tier);
     match upstream {
@@ -101,7 +101,7 @@ async fn ask_cache(
     request: &CacheRequest,
     owner: NodeName,
     question: Question,
-) -> Option<Box<Answered>> {
+) -> Option<Box<UpstreamResponse>> {
     let question = Question { mode: Mode::Cached, hedge_id: None, ..question };
     let answer = peer(world, request, owner, question).await?.ok()?;
     matches!(answer.head.status, StatusCode::PARTIAL_CONTENT | StatusCode::NOT_MODIFIED)
@@ -118,7 +118,7 @@ async fn hedged(
     name: NodeName,
     mut question: Question,
 ) -> Reply {
-    let regionals = &world.standings.regionals;
+    let regionals = &world.health.regionals;
     let sent = regionals.send(world.host.now(), Occasion::Wish);
     let reply = match regionals.hedge_after(world.host.now()) {
         None => peer(world, request, name, question).await,
@@ -163,7 +163,7 @@ async fn ask_image(world: &Arc<World>, request: &CacheRequest, known: Known<'_>)
     let (answer, body, bypass) = (world.ask_image)(world.clone(), asked).await;
     let answer = PeerAnswer { answer, body: body.into_stream() };
     let reply = reply(world, request, answer, (world.name.clone(), Tier::Shield), requested_at)?;
-    Some(reply.map(|answer| Box::new(Answered { bypass, ..*answer })))
+    Some(reply.map(|answer| Box::new(UpstreamResponse { bypass, ..*answer })))
 }
 
 /// Asks a peer.
@@ -208,7 +208,7 @@ pub(crate) fn question(
     let CacheRequest { since, party, slice, .. } = *request;
     Question {
         tier,
-        attributes: request.resolved.asked.clone(),
+        attributes: request.resolved.requested_url.clone(),
         rewritten_from: request.resolved.earlier_paths().cloned().collect(),
         headers,
         version: request.resolved.distribution.version,
@@ -253,7 +253,7 @@ fn reply(
             let stream =
                 if has_slices { until_ejected(world, &name, answer.body) } else { answer.body };
             let body = Body::Stream { stream, bytes: body_bytes };
-            Some(Ok(Box::new(Answered {
+            Some(Ok(Box::new(UpstreamResponse {
                 head,
                 body_bytes,
                 trail,

@@ -19,15 +19,15 @@ use wire::exchange::{AcceptStale, Privacy};
 
 use super::collapse::Lead;
 use super::stream::EntryParts;
-use super::{Fetch, Resources, Sources, Step, Target, crowd, sample, uncacheable};
+use super::{FillTask, Resources, Sources, Step, Target, crowd, sample, uncacheable};
+use crate::buffer::reader::Reader;
+use crate::buffer::server_error::ServerError;
+use crate::buffer::{Brings, FillHead, Sharing};
 use crate::cache::lookup::{self, Found};
 use crate::cache::{file, keep};
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::fill::reader::Reader;
-use crate::fill::server_error::ServerError;
-use crate::fill::{Brings, Opening, Sharing};
 use crate::manifest;
-use crate::origin::Answered;
+use crate::origin::UpstreamResponse;
 use crate::route::Route;
 use crate::world::World;
 use crate::world::comparison::Expected;
@@ -77,7 +77,7 @@ pub(super) fn route(world: &World, request: &CacheRequest, key: FillKey, is_shar
     }
 }
 
-impl<'a> Fetch<'a> {
+impl<'a> FillTask<'a> {
     pub(super) fn stale(&self) -> Option<&'a Arc<Entry>> {
         if let Target::Object { stale, .. } = self.target { stale.as_ref() } else { None }
     }
@@ -86,7 +86,7 @@ impl<'a> Fetch<'a> {
         if let Target::Object { expected, .. } = self.target { expected.as_deref() } else { None }
     }
 
-    pub(super) async fn classify_object(&mut self, mut answer: Box<Answered>) -> Step {
+    pub(super) async fn classify_object(&mut self, mut answer: Box<UpstreamResponse>) -> Step {
         if answer.head.status == StatusCode::NOT_MODIFIED {
             return self.classify_not_modified(answer);
         }
@@ -109,8 +109,8 @@ impl<'a> Fetch<'a> {
     }
 
     /// Takes a response as it is.
-    fn classify_whole(&mut self, mut answer: Answered) -> Step {
-        let Fetch { world, request, .. } = *self;
+    fn classify_whole(&mut self, mut answer: UpstreamResponse) -> Step {
+        let FillTask { world, request, .. } = *self;
         let body = mem::replace(&mut answer.body, Body::Empty);
         let Head { status, headers, .. } = &answer.head;
         let storability =
@@ -127,23 +127,26 @@ impl<'a> Fetch<'a> {
         }
         let tags = self.tags(&answer.head, storability.states_lifetime || terms.is_err());
         let comparable = self.mark(&answer, terms);
-        let mut opening = self.opening(answer, tags, terms);
-        opening.is_stored = self.will_store(&opening);
+        let mut fill_head = self.fill_head(answer, tags, terms);
+        fill_head.is_stored = self.will_store(&fill_head);
         if let Some(key) = comparable {
-            let body = sample::with_cookie(world, request, key, &opening, body.into_stream());
-            return self.open(opening, body, None);
+            let body = sample::with_cookie(world, request, key, &fill_head, body.into_stream());
+            return self.open(fill_head, body, None);
         }
-        self.take_body(opening, body, terms.ok().map(EntryParts::Object))
+        self.take_body(fill_head, body, terms.ok().map(EntryParts::Object))
     }
 
     /// Counts a large image, for the advice to switch `images` on.
-    fn count_convertible(&self, answer: &Answered) {
+    fn count_convertible(&self, answer: &UpstreamResponse) {
         let site = &self.request.resolved.distribution;
         if let Some(bytes @ LARGE_IMAGE_BYTES..) = answer.body_bytes
             && site.images.is_off()
             && policy::image::is_convertible(&answer.head.headers)
             && !caching::forbids_transform(&answer.head.headers)
-            && policy::image::is_image(&Default::default(), &self.request.resolved.asked.path)
+            && policy::image::is_image(
+                &Default::default(),
+                &self.request.resolved.requested_url.path,
+            )
         {
             self.world.fills.images.counts.add(&site.name, |it| it.convertible_bytes += bytes);
         }
@@ -152,11 +155,12 @@ impl<'a> Fetch<'a> {
     /// The tags that the origin gave a response, and its marks unless it `states_lifetime`.
     pub(super) fn tags(&self, head: &Head, states_lifetime: bool) -> Tags {
         let state = self.world.ledger.state();
-        let Resolved { asked, kept, .. } = &self.request.resolved;
-        let tags = caching::tags(state.secret(), &asked.host, &head.headers).unwrap_or_default();
+        let Resolved { requested_url, stored_url, .. } = &self.request.resolved;
+        let tags =
+            caching::tags(state.secret(), &requested_url.host, &head.headers).unwrap_or_default();
         match states_lifetime {
             true => tags,
-            false => tags.union(&Tags::from_marks(Guessed::marks_of(state.secret(), kept))),
+            false => tags.union(&Tags::from_marks(Guessed::marks_of(state.secret(), stored_url))),
         }
     }
 
@@ -182,10 +186,10 @@ impl<'a> Fetch<'a> {
     /// is the origin's, and may be the same without the request's cookie.
     pub(super) fn mark(
         &self,
-        answer: &Answered,
+        answer: &UpstreamResponse,
         terms: Result<Terms, Unstorable>,
     ) -> Option<CacheKey> {
-        let Fetch { world, request, .. } = *self;
+        let FillTask { world, request, .. } = *self;
         if terms == Err(Unstorable::Cookie) && sample::is_comparable(request, &answer.head) {
             let key = sample::variant(world, request, &answer.head);
             uncacheable::note_comparable(world, request, key);
@@ -198,12 +202,12 @@ impl<'a> Fetch<'a> {
     }
 
     /// What the readers learn of `answer`.
-    pub(super) fn opening(
+    pub(super) fn fill_head(
         &mut self,
-        answer: Answered,
+        answer: UpstreamResponse,
         tags: Tags,
         terms: Result<Terms, Unstorable>,
-    ) -> Opening {
+    ) -> FillHead {
         if terms.is_ok() && answer.source == Source::Origin && !self.is_confirmed {
             self.count_convertible(&answer);
         }
@@ -212,8 +216,10 @@ impl<'a> Fetch<'a> {
             (Err(reason), Privacy::Private) => Sharing::Private(reason.as_str()),
             (Err(reason), _) => Sharing::Nobody(reason.as_str()),
         };
-        let Answered { head, body_bytes, trail, source, bypass, privacy, storability, .. } = answer;
-        Opening {
+        let UpstreamResponse {
+            head, body_bytes, trail, source, bypass, privacy, storability, ..
+        } = answer;
+        FillHead {
             head,
             tags,
             bypass,
@@ -230,8 +236,8 @@ impl<'a> Fetch<'a> {
     }
 
     /// Lets requests for the variant in `answer` find the fill, and returns its key.
-    fn share_variant(&mut self, answer: &Answered, terms: Terms) -> CacheKey {
-        let Fetch { world, request, .. } = *self;
+    fn share_variant(&mut self, answer: &UpstreamResponse, terms: Terms) -> CacheKey {
+        let FillTask { world, request, .. } = *self;
         let fields = caching::selectors(&answer.head.headers).into_fields();
         // A copy that was only confirmed stays where it is, and so do its slices.
         let stays = self.is_confirmed && request.variants(&fields).any(|it| it == self.key.key);
@@ -256,7 +262,7 @@ impl<'a> Fetch<'a> {
 
     /// Drops the copies that look-ups could prefer to the newer `entry` under `key`.
     pub(super) fn drop_replaced(&self, key: CacheKey, entry: &Arc<Entry>) {
-        let Fetch { world, request, .. } = *self;
+        let FillTask { world, request, .. } = *self;
         let is_stored = || world.store.find(&key).is_some_and(|it| Arc::ptr_eq(&it, entry));
         if self.stale().is_none() || key == self.key.key || key == request.key || !is_stored() {
             return;
@@ -275,31 +281,31 @@ impl<'a> Fetch<'a> {
 
     /// Whether a response for which there is memory is going to be stored. Of one whose length is
     /// unknown, the last one tells.
-    fn will_store(&self, opening: &Opening) -> bool {
-        let Fetch { world, request, .. } = *self;
-        let Sharing::Variant(key) = opening.sharing else { return false };
-        let is_too_large =
-            opening.body_bytes.is_none() && world.fills.marks.too_large.has(key, world.host.now());
-        !is_too_large && !keep::is_worse(world, request, opening.head.status)
+    fn will_store(&self, fill_head: &FillHead) -> bool {
+        let FillTask { world, request, .. } = *self;
+        let Sharing::Variant(key) = fill_head.sharing else { return false };
+        let is_too_large = fill_head.body_bytes.is_none()
+            && world.fills.marks.too_large.has(key, world.host.now());
+        !is_too_large && !keep::is_worse(world, request, fill_head.head.status)
     }
 
     /// The response as it is stored.
     pub(super) fn copy(
         &self,
-        opening: &Opening,
+        fill_head: &FillHead,
         head: &Head,
         terms: Terms,
         body: Vec<Bytes>,
     ) -> CachedResponse {
-        let url = self.request.resolved.kept.clone();
-        let head = self.stored_head(opening, head);
-        CachedResponse::new(Object::new(url, opening.tags.clone(), &head, body), terms)
+        let url = self.request.resolved.stored_url.clone();
+        let head = self.stored_head(fill_head, head);
+        CachedResponse::new(Object::new(url, fill_head.tags.clone(), &head, body), terms)
     }
 
     /// `head` without the fields that must not be reused.
-    pub(super) fn stored_head<'h>(&self, opening: &Opening, head: &'h Head) -> Cow<'h, Head> {
+    pub(super) fn stored_head<'h>(&self, fill_head: &FillHead, head: &'h Head) -> Cow<'h, Head> {
         let resolved = &self.request.resolved;
-        let may_withhold = opening.storability.is_none_or(|it| it.may_withhold);
+        let may_withhold = fill_head.storability.is_none_or(|it| it.may_withhold);
         let mut head = match may_withhold.then(|| self.request.reusable(head)).flatten() {
             Some(headers) => Cow::Owned(head.with(headers)),
             None => Cow::Borrowed(head),

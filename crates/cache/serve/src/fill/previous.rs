@@ -10,16 +10,16 @@ use model::{CacheKey, NodeName, Tier};
 use ports::{CachedResponse, Entry};
 use wire::transfer::Filter;
 
-use super::{Fetch, Sources, Step, Target};
+use super::{FillTask, Sources, Step, Target};
+use crate::buffer::{Absent, FillHead};
 use crate::cache::gate::Judge;
 use crate::cache::{keep, lookup, slices};
 use crate::cache_request::{CacheBypass, Purpose};
-use crate::fill::{Absent, Opening};
 use crate::manifest::Manifest;
 use crate::transfer::may_mean_missing;
 use crate::transfer::search::{Fallback, Search};
 
-impl Fetch<'_> {
+impl FillTask<'_> {
     /// The search, if it is the next source. An owner asks before it turns to the next tier.
     pub(super) fn next_search(&mut self) -> Option<Search> {
         if self.has_searched || !self.is_shared || !self.may_search() {
@@ -81,7 +81,7 @@ impl Fetch<'_> {
 
     /// The next step, if a node has the entry.
     pub(super) async fn search(&mut self, search: Search) -> Option<Step> {
-        let Fetch { world, request, .. } = *self;
+        let FillTask { world, request, .. } = *self;
         self.transitions.explain(|| "previous owners".to_owned());
         let filter = if self.stale().is_some() { Filter::Fresh } else { Filter::Any };
         let keys = self.wanted_keys();
@@ -111,14 +111,14 @@ impl Fetch<'_> {
             (Target::Slice(..) | Target::Derived { .. }, _) => return None,
         };
         let object = &copy.object;
-        let opening = Opening::shared(
+        let fill_head = FillHead::shared(
             key,
             object.head.unpacked(),
             object.tags.clone(),
             Some(object.body_bytes),
         );
         self.is_handed_over = true;
-        Some(Step::Store(entry, Arc::new(opening), None))
+        Some(Step::Store(entry, Arc::new(fill_head), None))
     }
 
     /// Stores `entry`, and ends the fill if the request now finds something new.

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use model::Object;
 use ports::BodyError;
 
-use crate::fill::blocks::Blocks;
-use crate::fill::passing::{Cursor, Passing};
+use crate::buffer::blocks::Blocks;
+use crate::buffer::passing::{Cursor, Passing};
 use crate::lend::Loan;
 
 /// A body that is arriving.

@@ -17,8 +17,8 @@ use placement::{Seat, View};
 use ports::{Host, Mesh, OriginError};
 
 use crate::shields::Chosen;
+use crate::world::health::{Sight, lock};
 use crate::world::permit::OriginPermit;
-use crate::world::standing::{Sight, lock};
 
 use super::queue::{Capacity, FillDemand, OriginQueue, Permit};
 
