@@ -163,6 +163,13 @@ impl Entry {
         }
     }
 
+    /// Whether it is a versioned file that would be served after the origin has lost it.
+    pub fn is_keepable(&self) -> bool {
+        let Entry::Object(CachedResponse { object, .. }) = self else { return false };
+        object.tags.is_versioned()
+            && !caching::has_added_tag(&object.head.headers.unpack(), model::tag::CREDENTIALED)
+    }
+
     /// Whether readers do not own it, and rely on the store to hold it for them.
     pub fn is_lent(&self) -> bool {
         self.content_bytes() > CHUNK_BYTES_MAX as u64

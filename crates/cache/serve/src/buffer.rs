@@ -1,4 +1,4 @@
-//! A fill: a response that is arriving, read by all requests that wait for it.
+//! The buffer of a fill: a response that is arriving, read by all requests that wait for it.
 //!
 //! The writer runs on its own and outlives the viewer who started it. While a body may still be
 //! stored, all of it is collected, and late readers start at the first byte. Once it is stored,
@@ -119,6 +119,8 @@ enum Stage {
     Open(Arc<FillHead>),
     Complete(Arc<FillHead>),
     Broken(Arc<FillHead>, BodyError),
+    /// Another node's entry is in the cache now.
+    Moved,
     Absent(Absent),
 }
 
@@ -131,8 +133,6 @@ pub(crate) enum Absent {
     Overtaken,
     /// The slice that has arrived is not of the manifest's version.
     OtherVersion,
-    /// A previous owner's entry is in the cache now: look again.
-    Moved,
 }
 
 impl From<Failure> for Absent {
@@ -232,7 +232,7 @@ impl FillBuffer {
     /// What is known of its content.
     pub(crate) fn provenance(&self) -> Provenance {
         match &self.lock().stage {
-            Stage::Waiting | Stage::Absent(_) => self.started.clone(),
+            Stage::Waiting | Stage::Moved | Stage::Absent(_) => self.started.clone(),
             Stage::Open(fill_head) | Stage::Complete(fill_head) | Stage::Broken(fill_head, _) => {
                 Provenance::of(&fill_head.head, &fill_head.tags)
             }

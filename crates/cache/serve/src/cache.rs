@@ -6,7 +6,6 @@
 pub(crate) mod gate;
 pub(crate) mod lookup;
 pub(crate) mod keep;
-pub(crate) mod file;
 pub(crate) mod ownership;
 pub(crate) mod inventory;
 pub(crate) mod describe;

@@ -131,6 +131,8 @@ pub enum Purpose {
     Viewer,
     /// A node of the tier below.
     Peer,
+    /// Resizing it, for a request that is waiting.
+    Original,
     /// A viewer's next request.
     Prefetch,
     /// Replacing a copy that was served stale.
@@ -210,7 +212,7 @@ impl CacheRequest {
     /// Whether no viewer has asked for it.
     pub(crate) fn is_background(&self) -> bool {
         self.headers.metadata.is_background
-            || !matches!(self.purpose, Purpose::Viewer | Purpose::Peer)
+            || !matches!(self.purpose, Purpose::Viewer | Purpose::Peer | Purpose::Original)
     }
 
     /// Whether it is refused beyond the origin's budget.

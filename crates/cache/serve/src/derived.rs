@@ -19,7 +19,8 @@ use crate::buffer::reader::Reader;
 use crate::cache::gate::Judge;
 use crate::cache_request::CacheRequest;
 use crate::fill::collapse::{Collapsed, Wanted};
-use crate::fill::{self, Computed, Resources, Sources, Target};
+use crate::fill::sources::{Computed, FillSource, Sources};
+use crate::fill::{self, Resources, Target};
 use crate::origin::shields::living;
 use crate::world::World;
 use crate::world::fills::FillKey;
@@ -135,7 +136,7 @@ impl Recipe {
             is_persistent: self.is_persistent,
             has_owner: matches!(self.runs_at, RunsAt::Shield),
         };
-        let sources = Sources::Compute(result.boxed());
+        let sources = Sources::local(FillSource::Recipe(result.boxed()));
         let request = Box::new(request.clone());
         Some(fill::start(world, request, lead, target, sources, Resources::default()))
     }

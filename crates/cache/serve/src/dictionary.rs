@@ -6,6 +6,7 @@
 //! for any of that.
 
 mod delta;
+mod file;
 
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ use ports::{Body, DerivedKind, Entry};
 use crate::cache::gate;
 use crate::cache_request::CacheRequest;
 use crate::derived::{self, DICTIONARY_HASH, input};
-use crate::fill::Computed;
+use crate::fill::sources::Computed;
 use crate::offered::Dictionary;
 use crate::representation::Representation;
 use crate::world::World;
@@ -159,7 +160,7 @@ fn index(world: &Arc<World>, request: &CacheRequest, representation: &Representa
 }
 
 async fn hash(world: Arc<World>, request: CacheRequest) -> Option<Computed> {
-    let mut file = input::read(&world, &request).await?;
+    let mut file = file::read(&world, &request).await?;
     let asked = &request.resolved.requested_url;
     let noted = &mut file.lineage.head.headers;
     noted.insert(CONTENT_LOCATION, HeaderValue::from_str(asked.path.as_str()).ok()?);

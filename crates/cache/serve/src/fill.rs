@@ -10,11 +10,10 @@ pub(crate) mod uncacheable;
 pub(crate) mod collapse;
 pub(crate) mod ask;
 pub(crate) mod object;
+pub(crate) mod sources;
 mod previous;
 mod revalidate;
 mod freshen;
-mod kept;
-mod transcode;
 mod large;
 mod slice;
 mod crowd;
@@ -24,15 +23,12 @@ pub(crate) mod sample;
 
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use http::HeaderMap;
-use model::CacheKey;
 use ports::account::StateLog;
-use ports::{Body, BodyError, BodyStream, Chunk, DerivedKind, Entry};
+use ports::{BodyError, BodyStream, Chunk, Entry};
 use wire::exchange::{Failure, Mode};
 
-use crate::buffer::download::DownloadPart;
 use crate::buffer::reader::Reader;
 use crate::buffer::writer::Writer;
 use crate::buffer::{Absent, FillHead, Sharing};
@@ -42,19 +38,19 @@ use crate::cache_request::CacheRequest;
 use crate::lend::Loan;
 use crate::lineage::Lineage;
 use crate::manifest::Manifest;
-use crate::origin::{Known, UpstreamResponse};
+use crate::origin::Known;
 use crate::quota::QuotaPermit;
-use crate::route::{Route, Upstream};
 use crate::shares::Share;
 use crate::states::{State, Transitions};
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 use crate::world::comparison::Expected;
-use crate::world::fills::FillKey;
 
-use collapse::Lead;
+use collapse::{Lead, Listing};
 use freshen::Freshened;
 use large::Slices;
 use revalidate::Revalidation;
+use sources::{Computed, FillSource, Sources};
 use stream::{EntryParts, Transfer};
 
 /// What a fill gets.
@@ -70,25 +66,6 @@ pub(crate) enum Target {
     Slice(Manifest, u64),
     /// What is computed from objects.
     Derived { is_persistent: bool, has_owner: bool },
-}
-
-/// Where a fill gets it.
-pub(crate) enum Sources {
-    /// From the first of these nodes that answers, or from the origin.
-    Route(Route),
-    /// From a response that is arriving with many slices.
-    Download(DownloadPart),
-    /// From a recipe.
-    Compute(BoxFuture<'static, Option<Computed>>),
-}
-
-/// The result of a recipe.
-pub(crate) struct Computed {
-    /// Where it is stored. That may only be known from its inputs.
-    pub(crate) key: CacheKey,
-    pub(crate) kind: DerivedKind,
-    pub(crate) lineage: Lineage,
-    pub(crate) body: Body,
 }
 
 /// What the request that starts a fill leaves to it.
@@ -112,27 +89,22 @@ pub(crate) fn start(
     sources: Sources,
     mut resources: Resources,
 ) -> Reader {
-    let Lead { writer, reader, key, is_shared, aliases } = lead;
+    let Lead { writer, reader, listing } = lead;
     let own = world.clone();
     let task = async move {
-        let mut fetch = FillTask {
+        let mut task = FillTask {
             world: &own,
             request: &request,
             target: &target,
             sources,
+            source: None,
             writer,
-            key,
-            is_shared,
-            aliases,
+            listing,
             transitions: Transitions::new(resources.log.take()),
             resources,
             revalidation: None,
-            has_asked_again: false,
-            is_confirmed: false,
-            has_searched: false,
-            is_handed_over: false,
         };
-        fetch.run().await;
+        task.run().await;
     };
     world.host.spawn(task.boxed());
     reader
@@ -144,24 +116,14 @@ struct FillTask<'a> {
     request: &'a CacheRequest,
     target: &'a Target,
     sources: Sources,
+    /// The source that was asked last.
+    source: Option<FillSource>,
     writer: Writer,
-    key: FillKey,
-    /// Whether other requests find the fill under `key`.
-    is_shared: bool,
-    /// Where they find it too, if the resource has variants.
-    aliases: Vec<FillKey>,
+    listing: Listing,
     transitions: Transitions,
     resources: Resources,
     /// Set while the sources are asked whether the stale copy is still good.
     revalidation: Option<Revalidation<'a>>,
-    /// Whether they have sent a 304 that confirms nothing.
-    has_asked_again: bool,
-    /// Whether the response is the stale copy under a new head.
-    is_confirmed: bool,
-    /// Whether the previous owners have had their turn.
-    has_searched: bool,
-    /// Whether the answer is from a peer's cache, where it has had a request before.
-    is_handed_over: bool,
 }
 
 /// A state with what it works on.
@@ -175,6 +137,7 @@ enum Step {
     /// With the body's stream, if its end has not been read.
     Store(Arc<Entry>, Arc<FillHead>, Option<BodyStream>),
     Done,
+    Moved,
     Abort(Abort),
 }
 
@@ -207,6 +170,7 @@ impl FillTask<'_> {
                     self.enter(State::Store).store(&entry, fill_head, end).await
                 }
                 Step::Done => return self.enter(State::Done).writer.complete(),
+                Step::Moved => return self.enter(State::Moved).writer.complete_moved(),
                 Step::Abort(reason) => return self.enter(State::Abort).abort(reason),
             };
         }
@@ -218,46 +182,54 @@ impl FillTask<'_> {
     }
 
     async fn ask(&mut self) -> Step {
-        if let Some(search) = self.next_search() {
-            return Box::pin(self.search(search)).await.unwrap_or(Step::Ask);
+        let next = self.previous_owners().or_else(|| self.sources.next(self.world.tiers));
+        let Some(mut source) = next else { return Step::fail(Failure::Unreachable) };
+        let began = self.transitions.is_traced().then(|| self.world.host.now());
+        self.transitions.explain(|| format!("({source})"));
+        let step = self.ask_source(&mut source).await;
+        if let Some(began) = began {
+            let ms = self.world.host.now().since(began).as_secs_f64() * 1_000.0;
+            self.transitions.explain(|| format!("{ms:.1} ms"));
         }
-        match &mut self.sources {
-            Sources::Route(route) => {
-                let Some(upstream) = route.next_upstream(self.world.tiers) else {
-                    return Step::fail(Failure::Unreachable);
-                };
-                self.transitions.explain(|| upstream.to_string());
-                self.is_handed_over = matches!(upstream, Upstream::PeerCache(_));
-                let copy = self.revalidation.as_ref();
-                let known = copy.map_or(Known::Nothing, |it| Known::Copy(&it.validators));
-                let is_new =
-                    matches!(self.target, Target::Object { .. }) && self.request.mode != Mode::Run;
-                let fill = is_new.then(|| self.writer.fill());
-                let reply = ask::one(self.world, self.request, known, route, upstream, fill).await;
-                reply.map_or(Step::Ask, |reply| reply.map_or_else(Step::fail, Step::Classify))
-            }
-            Sources::Download(part) => {
-                let Some(body) = part.open().await else { return Step::Abort(Abort::Broken) };
+        self.source = Some(source);
+        step.unwrap_or(Step::Ask)
+    }
+
+    /// `None` if the next source has to be asked.
+    async fn ask_source(&mut self, source: &mut FillSource) -> Option<Step> {
+        let FillTask { world, request, .. } = *self;
+        Some(match source {
+            FillSource::Download(part) => {
+                let Some(body) = part.open().await else { return Some(Step::Abort(Abort::Broken)) };
                 let manifest = &part.download.manifest;
-                let fill_head =
-                    slice::fill_head(manifest, part.number, manifest.head.with(HeaderMap::new()));
+                let head = manifest.head.with(HeaderMap::new());
                 let parts = EntryParts::Slice(manifest.copy().terms);
-                self.open(fill_head, body, Some(parts))
+                self.open(slice::fill_head(manifest, part.number, head), body, Some(parts))
             }
-            Sources::Compute(result) => {
+            FillSource::PreviousOwners(search) => Box::pin(self.search(search)).await?,
+            FillSource::Recipe(result) => {
                 let Some(Computed { key, kind, lineage, body }) = result.await else {
-                    return Step::fail(Failure::NotCached);
+                    return Some(Step::fail(Failure::NotCached));
                 };
                 let Lineage { head, tags, .. } = &lineage;
                 let fill_head = FillHead::shared(key, head.clone(), tags.clone(), body.bytes());
-                let parts = EntryParts::Derived(kind, Box::new(lineage));
-                self.take_body(fill_head, body, Some(parts))
+                self.take_body(fill_head, body, Some(EntryParts::Derived(kind, Box::new(lineage))))
             }
-        }
+            on_route => {
+                let copy = self.revalidation.as_ref();
+                let known = copy.map_or(Known::Nothing, |it| Known::Copy(&it.validators));
+                // The fill of a slice continues a response that has begun.
+                let is_new = self.is_object() && request.mode != Mode::Run;
+                let buffer = is_new.then(|| self.writer.fill());
+                let route = self.sources.route.as_mut()?;
+                let reply = ask::one(world, request, known, route, on_route, buffer).await?;
+                reply.map_or_else(Step::fail, Step::Classify)
+            }
+        })
     }
 
     async fn classify(&mut self, answer: Box<UpstreamResponse>) -> Step {
-        self.transitions.explain(|| answer.head.status.as_str().to_owned());
+        self.transitions.explain(|| format!("({})", answer.head.status.as_str()));
         match self.target {
             Target::Slice(manifest, number) => {
                 Box::pin(self.classify_slice(manifest, *number, answer)).await
@@ -274,15 +246,22 @@ impl FillTask<'_> {
         fill_head: Arc<FillHead>,
         end: Option<BodyStream>,
     ) -> Step {
-        let readers = self.writer.readers() + usize::from(self.is_handed_over);
+        let FillTask { world, request, .. } = *self;
+        // What comes from a peer's cache has had a request there.
+        let is_handed_over =
+            matches!(self.source, Some(FillSource::OwnerCache(_) | FillSource::PreviousOwners(_)));
+        let readers = self.writer.readers() + usize::from(is_handed_over);
         // Its manifest decides for how long a slice is served stale.
         let is_stale = fill_head.is_stale && entry.is_object();
         if let Sharing::Variant(key) = fill_head.sharing {
-            let role = self.role(entry);
-            keep::fetched(self.world, self.request, key, entry, role, readers, is_stale);
+            let file = self.file();
+            if file.awaits_lease(entry) {
+                world.store.lend(entry.clone());
+            } else {
+                keep::fetched(world, request, key, entry, self.role(entry), readers, is_stale);
+            }
             self.drop_replaced(key, entry);
-            self.spare_replaced(entry);
-            self.replicate(key, entry, &fill_head);
+            file.after_store(key, entry, &fill_head);
         }
         self.writer.complete_with(fill_head, Loan::of(&self.world.host, entry));
         // Reading the end of the body releases its connection.
@@ -294,10 +273,10 @@ impl FillTask<'_> {
 
     fn role(&self, entry: &Entry) -> Role {
         let FillTask { world, request, .. } = *self;
-        match (self.target, &self.sources, entry) {
+        match (self.target, &self.source, entry) {
             (Target::Object { .. }, _, Entry::Manifest(_)) => Role::of_manifest(world, request),
             // The object's owner has it until the owner of its run asks for it.
-            (Target::Slice(manifest, number), Sources::Download(_), _) => {
+            (Target::Slice(manifest, number), Some(FillSource::Download(_)), _) => {
                 Role::of_slice(world, request, manifest, *number)
                     .max(Role::of_object(world, request))
             }
@@ -311,10 +290,10 @@ impl FillTask<'_> {
 
     /// In the other cases, dropping the writer tells the readers.
     fn abort(&self, reason: Abort) {
-        match (reason, &self.sources) {
+        match (reason, &self.source) {
             (Abort::Absent(absent), _) => self.writer.fail(absent),
             (Abort::GivenUp, _) => self.writer.break_off(|| BodyError::GivenUp),
-            (Abort::Broken, Sources::Download(part)) => part.break_off(),
+            (Abort::Broken, Some(FillSource::Download(part))) => part.break_off(),
             (Abort::Broken | Abort::Abandoned, _) => {}
         }
     }
@@ -322,9 +301,7 @@ impl FillTask<'_> {
 
 impl Drop for FillTask<'_> {
     fn drop(&mut self) {
-        for key in self.is_shared.then_some(self.key).into_iter().chain(self.aliases.drain(..)) {
-            self.world.fills.leave(key, self.writer.fill());
-        }
+        self.listing.leave(self.world, self.writer.fill());
     }
 }
 

@@ -2,10 +2,7 @@
 //!
 //! Each size is an object with a key of its own, and with the URL, tags, lifetime and log position
 //! of its original. So every tier caches, revalidates and purges it like any other, and only the
-//! node before the origin needs the original. There, `source` answers in place of the origin.
-
-mod recipe;
-mod source;
+//! node before the origin needs the original. Its fill has the source `Resize` for that.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,10 +23,8 @@ use crate::obtain::{self, Probe, obtain};
 use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
-use crate::respond;
 use crate::world::World;
-
-pub use source::answer;
+use crate::{resize, respond};
 
 /// How long an edge does not ask again for a size that it has not got.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
@@ -134,7 +129,7 @@ fn respond(
     found: Representation,
     account: &mut Account,
 ) -> Response {
-    let original_bytes = source::original_bytes(&found.head().headers);
+    let original_bytes = resize::original_bytes(&found.head().headers);
     let response = respond::to_viewer(world, request, found, true, account);
     if let (StatusCode::OK, Some(original), Some(sent @ 1..)) =
         (response.status, original_bytes, response.body.bytes())

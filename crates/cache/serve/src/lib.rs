@@ -3,9 +3,9 @@
 //!
 //! This crate knows no sockets, clocks or files: they are the ports of a [`World`]. It leaves HTTP
 //! rules to `caching`, owners to `placement`, and purges to `control`. Its main modules are `cache`
-//! (what is stored, and whether it may be served), `fetch` (the driver of all fills), `slice` (large
+//! (what is stored, and whether it may be served), `fill` (the driver of all fills), `slice` (large
 //! objects), `derived` (what is computed from objects), [`transfer`] (between caches), [`origin`]
-//! and [`respond`]. `states` has the states of `obtain` and `fetch` on one screen.
+//! and [`respond`]. `states` has the states of requests and fills on one screen.
 
 // Data, and the state of a node. None of them imports a step.
 mod states;
@@ -22,6 +22,7 @@ mod shields;
 mod outliers;
 mod lineage;
 mod buffer;
+mod upstream;
 mod world;
 mod route;
 
@@ -32,14 +33,17 @@ mod delivery;
 mod message;
 pub mod trace;
 pub mod limits;
-pub mod origin;
-mod legacy;
 pub mod transfer;
+mod versioned;
+pub mod origin;
+pub mod cache_status;
+mod legacy;
 mod upkeep;
 mod fill;
 mod slice;
-mod obtain;
 mod derived;
+mod resize;
+mod obtain;
 pub mod respond;
 pub mod post;
 pub mod pass;
@@ -68,7 +72,9 @@ pub use refusal::{ALLOWED, Refusal, RuleAnswer};
 pub use respond::guard::stop_old;
 pub use shares::{Share, Shares};
 pub use transfer::offer::hand_over;
-pub use upkeep::{prepare_stop, upkeep};
+pub use upkeep::upkeep;
+pub use upstream::UpstreamResponse;
+pub use versioned::prepare_stop;
 pub use world::World;
 pub use world::fills::Fills;
 pub use world::flights::Flights;

@@ -6,6 +6,7 @@ mod attempt;
 mod collapse;
 mod wait;
 mod compare;
+mod original;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -100,12 +101,18 @@ pub fn probe(world: &World, request: &CacheRequest, account: &mut Account) -> Pr
 
 /// Whether no further look-up and no fetch can find a copy for `request`.
 pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) -> bool {
-    request.may_pass
-        && (uncacheable::is_known(world, request, found.key) && !request.may_be_versioned()
-            || request.must_go_as_sent())
+    let is_uncacheable = || uncacheable::is_known(world, request, found.key);
+    // A copy, also one on a disk, comes before any mark. `only-if-cached` never asks the origin.
+    skips_fill(request, is_uncacheable)
         && found.copy.is_none()
         && !found.is_on_disk(world)
         && !request.directives().only_if_cached
+}
+
+/// Whether `request` takes the pass path after a miss.
+fn skips_fill(request: &CacheRequest, is_uncacheable: impl FnOnce() -> bool) -> bool {
+    // Only a fill finds a versioned file that the origin has lost.
+    request.must_go_as_sent() || request.may_pass && is_uncacheable() && !request.may_be_versioned()
 }
 
 /// Takes a request that [`probe`] has not answered through its states.
@@ -261,10 +268,7 @@ impl Context<'_> {
         }
         limits::check_miss(world, request.miss_limits.as_ref(), account)?;
         let is_uncacheable = uncacheable::is_known(world, request, found.key);
-        // Only a fill finds a file that is kept.
-        if request.must_go_as_sent()
-            || is_uncacheable && request.may_pass && !request.may_be_versioned()
-        {
+        if skips_fill(request, || is_uncacheable) {
             return Ok(Step::Pass);
         }
         if is_uncacheable {
@@ -292,11 +296,17 @@ impl Context<'_> {
             return Step::Pass;
         }
         if let Representation { form: Form::Sliced(sliced), permit } = &mut response {
-            match slice::open_first(self.world, &self.request, sliced, permit, self.fill_log())
-                .await
+            match slice::open_first(
+                self.world,
+                &self.request,
+                sliced,
+                permit,
+                self.account.record.as_deref(),
+            )
+            .await
             {
                 Ok(()) => {}
-                Err(Absent::OtherVersion | Absent::Overtaken | Absent::Moved) => {
+                Err(Absent::OtherVersion | Absent::Overtaken) => {
                     return Step::Retry(RetryReason::OtherVersion);
                 }
                 Err(Absent::Failed(failure)) => return Step::Fail(Refusal::Failed(failure)),
@@ -309,7 +319,7 @@ impl Context<'_> {
     }
 
     fn retry(&mut self, reason: RetryReason) -> Step {
-        self.transitions.explain(|| reason.as_str().to_owned());
+        self.transitions.explain(|| format!("({})", reason.as_str()));
         if let Some(step) = reason.failure().and_then(|failure| self.stale_after(failure)) {
             return step;
         }

@@ -17,9 +17,9 @@ pub(crate) mod behalf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::{Missing, Storability, Validators};
+use caching::{Missing, Validators};
 use control::lease::wait_for;
-use http::header::{CACHE_CONTROL, ORIGIN, RANGE};
+use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
@@ -33,6 +33,8 @@ use wire::exchange::{Failure, Privacy};
 
 use crate::buffer::FillBuffer;
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion, Purpose};
+use crate::upstream::UpstreamResponse;
+use crate::versioned;
 use crate::world::World;
 use crate::world::health::queue::FillDemand;
 
@@ -43,28 +45,6 @@ pub use choose::send;
 pub use outgoing::{Outgoing, passage};
 pub(crate) use outgoing::{via, via_text};
 pub use response::Changes;
-
-/// A response that has begun to arrive.
-pub struct UpstreamResponse {
-    /// Status, header fields and provenance.
-    pub head: Head,
-    /// The size of the body in bytes, if known.
-    pub body_bytes: Option<u64>,
-    /// The `Cache-Status` members of the tiers above.
-    pub(crate) trail: String,
-    /// Where it came from.
-    pub(crate) source: Source,
-    /// Which caches the request to the origin bypassed, if this node sent it.
-    pub(crate) bypass: CacheBypass,
-    /// The first byte of the response that the body has: 0, unless only the rest was asked for.
-    pub(crate) begins_at: u64,
-    /// Who may get it, as far as its source says.
-    pub(crate) privacy: Privacy,
-    /// For which requests it may be stored, if that was found for `head` as it is.
-    pub(crate) storability: Option<Storability>,
-    /// The body.
-    pub body: Body,
-}
 
 /// What a fill has of the response already.
 #[derive(Clone, Copy)]
@@ -113,16 +93,7 @@ pub(crate) async fn ask(
         answered.begins_at = missing.from();
     }
     let mut storability = request.storability(head.status, &head.headers);
-    if request.resolved.distribution.versioned_files.is_on()
-        && is_versioned(request, head, &storability)
-    {
-        caching::add_tag(&mut head.headers, model::tag::VERSIONED);
-        if caching::kept::allows_any_origin(&head.headers) {
-            selecting.retain(|name| name != ORIGIN);
-        }
-        if request.has_credentials() {
-            caching::add_tag(&mut head.headers, model::tag::CREDENTIALED);
-        }
+    if versioned::tag(request, head, &storability, &mut selecting) {
         storability = request.storability(head.status, &head.headers);
     }
     let is_private = match head.status {
@@ -151,17 +122,6 @@ fn position_and_newer_site(
         !Arc::ptr_eq(it, own) && it.origin_responses != own.origin_responses
     };
     (state.applied(), state.distribution(&own.name).filter(differs).cloned())
-}
-
-/// Whether the response with `head` is a public, versioned file.
-fn is_versioned(request: &CacheRequest, head: &Head, storability: &Storability) -> bool {
-    let Resolved { distribution, stored_url, .. } = &request.resolved;
-    let files = &distribution.versioned_files;
-    let is_named = |terms: caching::Terms| {
-        policy::versioned::is_versioned(files, &stored_url.path, &head.headers, terms.lifetime)
-    };
-    matches!(head.status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
-        && storability.anonymous.is_ok_and(is_named)
 }
 
 /// What the origin is asked first if `request` is a miss.

@@ -16,8 +16,9 @@ use wire::exchange::{Failure, Mode};
 
 use crate::cache_request::CacheRequest;
 use crate::fill::ask;
-use crate::origin::{self, Outgoing, UpstreamResponse, shields};
+use crate::origin::{self, Outgoing, shields};
 use crate::refusal::Refusal;
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
 pub use crate::fill::share::take as take_share;

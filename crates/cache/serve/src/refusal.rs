@@ -223,8 +223,12 @@ impl Refusal {
     /// Notes in `account` that there is no response but this.
     pub fn record(&self, account: &mut Account) {
         account.detail = Some(self.detail());
-        let is_intended = matches!(self, Refusal::Rule(answer) if answer.is_intended());
-        account.fault = (!is_intended).then(|| self.fault());
+        account.fault = self.is_error().then(|| self.fault());
+    }
+
+    /// Whether it is not a response that a rule has made on purpose.
+    pub fn is_error(&self) -> bool {
+        !matches!(self, Refusal::Rule(answer) if answer.is_intended())
     }
 
     /// The same for the tier below.

@@ -13,6 +13,7 @@ use model::{LogPosition, Moment, Tags};
 use ports::account::{Reading, Verdict};
 use ports::body::Cut;
 use ports::{Account, Body, CachedResponse, Entry, entry};
+use wire::exchange::Privacy;
 
 use crate::buffer::download::Download;
 use crate::buffer::reader::Reader;
@@ -186,6 +187,19 @@ impl Representation {
         match self.fill_head().map(|fill_head| fill_head.sharing) {
             None | Some(Sharing::Variant(_)) => true,
             Some(Sharing::Nobody(_) | Sharing::Private(_)) => false,
+        }
+    }
+
+    /// Who may get it, for the fill that takes it.
+    pub(crate) fn privacy(&self) -> Privacy {
+        if self.permit.is_private() {
+            Privacy::Private
+        } else if !self.is_shared() {
+            Privacy::Unshared
+        } else if self.is_stale() {
+            Privacy::Stale
+        } else {
+            Privacy::Shared
         }
     }
 

@@ -5,7 +5,6 @@
 //! and CloudFront's `X-Cache`.
 
 pub(crate) mod guard;
-pub mod cache_status;
 mod steps;
 mod prepared;
 mod evaluated;
@@ -30,6 +29,7 @@ use ports::{Account, Body};
 use wire::exchange::Failure;
 
 use crate::cache_request::CacheRequest;
+use crate::cache_status;
 use crate::delivery::Delivery;
 use crate::delivery::recall::Recall;
 use crate::message::{Headers, Response};
@@ -39,7 +39,7 @@ use crate::respond::steady::Steady;
 use crate::slice::assemble;
 use crate::world::World;
 
-pub(crate) use peer::{to_peer, whole_to_peer};
+pub(crate) use peer::to_peer;
 
 /// The response to a viewer, by the list in `steps`.
 pub fn to_viewer(

@@ -2,10 +2,9 @@
 
 mod run;
 
-use std::fmt;
 use std::sync::Arc;
 
-use model::{CacheKey, Member, NodeName, Tier, Tiers};
+use model::{CacheKey, Member, NodeName, Tier};
 use placement::{Hop, Walk};
 use ports::Mesh;
 use ports::account::Source;
@@ -127,23 +126,10 @@ impl Route {
         match self.hops.clone().next()? {
             Hop::Peer { tier: Tier::Regional, .. } => match self.next()? {
                 Upstream::Parent(name, _) => Some(name),
-                _ => None,
+                Upstream::Origin => None,
             },
             Hop::Peer { .. } | Hop::Origin => None,
         }
-    }
-
-    /// The next source to ask, by a node with these `tiers`.
-    pub(crate) fn next_upstream(&mut self, tiers: Tiers) -> Option<Upstream> {
-        if let Some(owner) = self.object_owner.take() {
-            return Some(Upstream::PeerCache(owner));
-        }
-        self.next().map(|next| match next {
-            Upstream::Origin if self.lost_shield && tiers.contains(Tier::Shield) => {
-                Upstream::OwnShield
-            }
-            next => next,
-        })
     }
 
     /// The next owner, or the origin.
@@ -158,25 +144,9 @@ impl Route {
     }
 }
 
-/// A source of a fill on the way to the origin.
+/// A hop of a route.
 pub(crate) enum Upstream {
-    /// A node of the same tier, which only looks into its cache.
-    PeerCache(NodeName),
     /// The owner in a higher tier.
     Parent(NodeName, Tier),
-    /// This node as a shield, since all before it have failed. Other nodes now ask it too, and all
-    /// of them share one request.
-    OwnShield,
     Origin,
-}
-
-impl fmt::Display for Upstream {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Upstream::PeerCache(name) => write!(f, "cache of {name}"),
-            Upstream::Parent(name, tier) => write!(f, "{tier} {name}"),
-            Upstream::OwnShield => f.write_str("this node as a shield"),
-            Upstream::Origin => f.write_str("origin"),
-        }
-    }
 }

@@ -1,4 +1,5 @@
-//! The states of a request in the cache (`obtain`) and of a fill (`fetch`), in their order.
+//! The states of a request in the cache (`obtain`, and `slice::open` for one slice) and of a fill
+//! (`fill`), in their order.
 
 use std::sync::PoisonError;
 
@@ -17,18 +18,18 @@ macro_rules! states {
 }
 
 states! {
-    /// A request begins here: it looks for a copy in memory.
+    /// A request, or one for a slice, begins here: it looks for a copy in memory.
     Lookup => Load | Miss | Slice | Serve | Fail;
     /// It waits for a disk.
     Load => Lookup | Slice;
-    /// It meets the limits on misses, and looks for a fill.
-    Miss => Compare | Join | Lead | Retry | Pass | Fail;
+    /// It meets the limits on misses, and looks for a fill. A slice may be part of a download.
+    Miss => Compare | Join | Lead | Retry | Serve | Pass | Fail;
     /// It waits to learn whether its cookie or its headers make a difference.
     Compare => Retry;
     /// It waits for the head of another request's fill.
-    Join => Slice | Retry | Serve;
+    Join => Slice | Retry | Serve | Fail;
     /// It starts a fill, and waits for its head.
-    Lead => Slice | Retry | Serve;
+    Lead => Slice | Retry | Serve | Fail;
     /// It opens the first slice of a large object.
     Slice => Retry | Serve | Pass | Fail;
     /// It has got no response: it takes a stale copy, starts over, or gives up.
@@ -40,9 +41,9 @@ states! {
     /// It gets an error.
     Fail => ;
     /// A fill begins here: it asks the next of its sources.
-    Ask => Ask | Classify | Stream | Store | Abort;
+    Ask => Ask | Classify | Stream | Store | Moved | Abort;
     /// It decides what an answer is, and who may read it.
-    Classify => Ask | Freshen | Split | Stream | Store | Done | Abort;
+    Classify => Ask | Freshen | Split | Stream | Store | Done | Moved | Abort;
     /// It gives the stale copy a new head.
     Freshen => Store;
     /// It makes the manifest of a large object, and leaves the body to the fills of its slices.
@@ -55,7 +56,9 @@ states! {
     Store => Done;
     /// Its readers have all of the response.
     Done => ;
-    /// They get an error, or look into the cache again.
+    /// Another node's entry is in the cache now, where they look it up.
+    Moved => ;
+    /// They get an error, or start over.
     Abort => ;
 }
 
@@ -78,12 +81,16 @@ impl Transitions {
         self.write(|log| log.push(name(next)));
     }
 
+    pub(crate) fn is_traced(&self) -> bool {
+        self.log.is_some()
+    }
+
     /// Adds a `detail` to the current state.
     #[inline]
     pub(crate) fn explain(&self, detail: impl FnOnce() -> String) {
         self.write(|log| {
             if let Some(last) = log.last_mut() {
-                *last += &format!(" ({})", detail());
+                *last += &format!(" {}", detail());
             }
         });
     }

@@ -23,7 +23,6 @@ use ports::body::Cut;
 use ports::{Body, BodyStream, CachedResponse, Chunk, Entry};
 use wire::transfer::{CopyKind, Filter, Request, Response};
 
-use crate::cache::file::is_keepable;
 use crate::cache::gate::moving;
 use crate::lend;
 use crate::race::within;
@@ -132,7 +131,7 @@ fn passes(world: &World, entry: &Entry, filter: Filter) -> bool {
         (PurgeStatus::None, Filter::Fresh) => {
             terms.is_fresh_at(object.head.age_at(world.host.now()))
         }
-        (PurgeStatus::None, Filter::Keepable) => is_keepable(entry),
+        (PurgeStatus::None, Filter::Keepable) => entry.is_keepable(),
     }
 }
 

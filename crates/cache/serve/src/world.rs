@@ -26,7 +26,6 @@ use ports::{
 };
 use wire::exchange::{Answer, Question};
 
-use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::manifest::Manifest;
 use crate::outliers::Outliers;
 use crate::shields::Chosen;
@@ -40,9 +39,6 @@ use crate::world::permit::{OriginClient, OriginPermit};
 
 /// Answers a node's question to itself.
 type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (Answer, Body)>;
-
-/// Answers a request for a resized image from its original. Also says which caches that has bypassed.
-type AskImage = fn(Arc<World>, CacheRequest) -> BoxFuture<'static, (Answer, Body, CacheBypass)>;
 
 /// A node's identity, its ports, and the work in progress.
 pub struct World {
@@ -64,8 +60,6 @@ pub struct World {
     pub outliers: Arc<Outliers>,
     /// Answers what this node asks itself in another tier: [`crate::peer::answer_self`].
     pub ask_self: AskSelf,
-    /// Takes the place of the origin for resized images: [`crate::image::answer`].
-    pub ask_image: AskImage,
     /// The connections to origin servers.
     pub origins: OriginClient,
     /// What this node thinks of each of them.

@@ -13,7 +13,7 @@ use model::{CacheKey, CachePolicy};
 use ports::account::Verdict;
 use ports::account::clue::{Clue, Content, Reading, hash};
 use ports::{Account, Body};
-use serve::origin::UpstreamResponse;
+use serve::UpstreamResponse;
 use serve::viewer::{Representation, is_comparable};
 use serve::{CacheRequest, World};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};

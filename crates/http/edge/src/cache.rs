@@ -9,7 +9,7 @@ use serve::viewer::{self, Probe, Representation, Unserved};
 use serve::{CacheRequest, Refusal, Response, image};
 use wire::exchange::Failure;
 
-use crate::decision::{Lookup, PassReason};
+use crate::decision::{Handler, Lookup, PassReason};
 use crate::{Edge, advice, prefetch, rehearsal};
 
 /// What the cache has for a request.
@@ -49,6 +49,7 @@ pub(crate) fn probe(
 pub(crate) async fn fetch(
     edge: &Arc<Edge>,
     lookup: &mut Lookup,
+    handler: &mut Handler,
     account: &mut Account,
 ) -> Result<Outcome, Refusal> {
     let world = &edge.world;
@@ -69,7 +70,8 @@ pub(crate) async fn fetch(
     match viewer::fetch(world, &lookup.request, account).await {
         Ok(obtained) => {
             if let Some((transform, failure)) = image_failure {
-                note_original(edge, &lookup.request, &obtained, transform, failure, account);
+                *handler =
+                    note_original(edge, &lookup.request, &obtained, transform, failure, account);
             }
             if prefetches(lookup) && obtained.is_shared() {
                 prefetch::after_shared(edge, &lookup.request, &obtained);
@@ -120,18 +122,18 @@ fn note_original(
     transform: Transform,
     failure: ImageFailure,
     account: &mut Account,
-) {
+) -> Handler {
     if transform.is_optional() {
-        return image::prefetch(&edge.world, request, original, transform);
+        image::prefetch(&edge.world, request, original, transform);
+        return Handler::Cache;
     }
     account.detail = Some(failure.as_str());
-    if failure != ImageFailure::Unchanged {
-        edge.world
-            .fills
-            .images
-            .counts
-            .add(&request.resolved.distribution.name, |it| it.fallbacks += 1);
+    if failure == ImageFailure::Unchanged {
+        return Handler::Cache;
     }
+    let counts = &edge.world.fills.images.counts;
+    counts.add(&request.resolved.distribution.name, |it| it.fallbacks += 1);
+    Handler::ImageFallback
 }
 
 /// An error page is no part of a video, even if its path has a number.

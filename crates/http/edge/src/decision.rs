@@ -35,6 +35,8 @@ pub(crate) enum Handler {
     Edge,
     /// With a copy, or with a fill.
     Cache,
+    /// The same with an original, in place of an image that cannot be made now.
+    ImageFallback,
     /// On the pass path.
     Origin,
 }

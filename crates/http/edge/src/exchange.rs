@@ -40,7 +40,8 @@ pub(crate) fn handle_as(
 ) -> ResponseFuture {
     let described = describe(edge, request, kind, None, &mut account);
     let progress = Progress::default();
-    let exchange = Exchange { edge: edge.clone(), account, progress, handler: Handler::Edge };
+    let exchange =
+        Exchange { edge: edge.clone(), account, progress, handler: Handler::Edge, refusal: None };
     match described {
         Ok(Described::Request(request)) => exchange.decide(request),
         Ok(Described::Answer(response)) => exchange.finish(Ok(*response)),

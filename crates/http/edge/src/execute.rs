@@ -89,7 +89,7 @@ impl Rest {
                 return Box::pin(purge::execute(&edge.world, *request, *dialect, account)).await;
             }
             Work::Fetch(mut lookup) => {
-                match Box::pin(cache::fetch(edge, &mut lookup, account)).await? {
+                match Box::pin(cache::fetch(edge, &mut lookup, handler, account)).await? {
                     Outcome::Response(response) => return Ok(response),
                     Outcome::Pass(reason) => (explained(reason, account), Some(lookup)),
                 }

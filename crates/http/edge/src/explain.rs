@@ -57,6 +57,7 @@ pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, id: u128) -> BoxFuture<'a, T
         account.record = Some(Box::new(Record {
             trace_id: Some(id),
             cache_states: Some(Arc::default()),
+            slice_states: Some(Arc::default()),
             fill_states: Some(Arc::default()),
             ..Record::default()
         }));

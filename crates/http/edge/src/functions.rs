@@ -18,7 +18,7 @@ use policy::function::{
 };
 use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, FunctionCall, FunctionFault};
-use serve::respond::{self, cache_status};
+use serve::cache_status;
 use serve::{Refusal, Response, World};
 use wire::exchange::internal::remove_internal;
 
@@ -159,22 +159,21 @@ impl FunctionInput {
         edge: &Arc<Edge>,
         response: Response,
         account: &mut Account,
-    ) -> Response {
+    ) -> Result<Response, Refusal> {
         let Response { status, headers, body, delivery } = response;
         let headers = headers.into_map();
         account.explain(|| format!("{} gets the response", self.name));
-        match self.change(edge, status, &headers).await {
-            Err(refusal) => respond::refuse(&edge.world, &refusal, account),
-            Ok(AnsweredNow { status, headers: mut now, body: Some(body) }) => {
+        Ok(match self.change(edge, status, &headers).await? {
+            AnsweredNow { status, headers: mut now, body: Some(body) } => {
                 if now.get(CONTENT_ENCODING) == headers.get(CONTENT_ENCODING) {
                     now.remove(CONTENT_ENCODING);
                 }
                 written(status, now, body, &account.method)
             }
-            Ok(AnsweredNow { status, headers, body: None }) => {
+            AnsweredNow { status, headers, body: None } => {
                 Response { status, headers: headers.into(), body, delivery }
             }
-        }
+        })
     }
 
     async fn change(

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use http::header::{CACHE_CONTROL, EXPIRES, LOCATION, RANGE, VARY};
 use http::{HeaderValue, StatusCode, Version};
 use model::behavior::Methods;
-use model::image::{Fit, Format, ImageFailure, Transform};
+use model::image::{Fit, Format, Transform};
 use model::{Attributes, Path};
 use policy::Denied;
 use policy::image::ImageRequest;
 use policy::signed::is_signed_for_origin;
 use ports::Account;
 use ports::resolved::Resolved;
-use serve::{Refusal, Response, RuleAnswer, World, respond};
+use serve::{Refusal, Response, RuleAnswer};
 
+use crate::decision::Handler;
 use crate::request::ViewerRequest;
 
 /// What the steps of a request for an image leave to the cache, and to those of its response.
@@ -127,22 +128,17 @@ pub(crate) fn take_parameters(
 
 impl ImagePlan {
     /// Refuses content other than a raster image at `/_next/image`.
-    pub(crate) fn check_type(self, world: &World, response: &mut Response, account: &mut Account) {
-        if self.is_nextjs
-            && response.status.is_success()
-            && !policy::image::is_raster(response.headers.unpacked())
-        {
-            *response = respond::refuse(
-                world,
-                &bad_request("the parameter url must name a raster image"),
-                account,
-            );
+    pub(crate) fn check_type(self, response: &mut Response) -> Result<(), Refusal> {
+        let is_content = self.is_nextjs && response.status.is_success();
+        if is_content && !policy::image::is_raster(response.headers.unpacked()) {
+            return Err(bad_request("the parameter url must name a raster image"));
         }
+        Ok(())
     }
 
     /// Adds `Vary`, and gives a redirect the parameters back. An original in place of the result may
     /// not be stored, whatever the site sets.
-    pub(crate) fn set_headers(self, response: &mut Response, account: &Account) {
+    pub(crate) fn set_headers(self, response: &mut Response, handler: Handler, account: &Account) {
         let headers = response.headers.unpacked();
         if self.wanted.is_negotiated {
             headers.append(VARY, HeaderValue::from_static("Accept"));
@@ -152,8 +148,7 @@ impl ImagePlan {
         {
             *location = longer;
         }
-        let failure = ImageFailure::ALL.into_iter().find(|it| account.detail == Some(it.as_str()));
-        if failure.is_some_and(|it| it != ImageFailure::Unchanged) {
+        if handler == Handler::ImageFallback {
             headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
             headers.remove(EXPIRES);
             headers.remove("cdn-cache-control");

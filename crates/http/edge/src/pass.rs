@@ -21,8 +21,8 @@ use futures_util::future::BoxFuture;
 use http::header::ALLOW;
 use http::{HeaderMap, StatusCode};
 use ports::{Account, Body};
+use serve::cache_status;
 use serve::origin::Outgoing;
-use serve::respond::cache_status;
 use serve::{ALLOWED, Refusal, Response, World, limits};
 
 use crate::Edge;

@@ -13,7 +13,7 @@ use model::{DistributionName, Host, Invalidation, Level, Scope, WhenFenced};
 use policy::purge::{Dialect, FastlyRoute, PurgeError, Request, Sender};
 use ports::{Account, Body, Purged, Purger};
 use serde_json::{Value, json};
-use serve::respond::cache_status;
+use serve::cache_status;
 use serve::{Refusal, Response, World};
 
 use crate::request::ViewerRequest;

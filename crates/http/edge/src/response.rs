@@ -52,6 +52,8 @@ pub(crate) struct Exchange {
     pub(crate) account: Box<Account>,
     pub(crate) progress: Progress,
     pub(crate) handler: Handler,
+    /// Why this edge has made the response itself.
+    pub(crate) refusal: Option<Refusal>,
 }
 
 impl Exchange {
@@ -59,7 +61,8 @@ impl Exchange {
     /// decided by this one.
     #[inline(always)]
     pub(crate) fn first_response(&mut self, mut answered: Result<Response, Refusal>) -> Response {
-        let Exchange { edge, account, progress: Progress { rules, snapshot, .. }, handler } = self;
+        let Exchange { edge, account, progress: Progress { rules, snapshot, .. }, handler, .. } =
+            self;
         if let Some(rules) = rules {
             answered = rules.judge(&edge.world, answered, account);
         }
@@ -78,7 +81,12 @@ impl Exchange {
             let status = || answered.as_ref().map_or_else(Refusal::status, |it| it.status);
             request.function.take_if(|_| status() >= StatusCode::BAD_REQUEST);
         }
-        answered.unwrap_or_else(|refusal| respond::refuse(&edge.world, &refusal, account))
+        answered.unwrap_or_else(|refusal| self.refuse(refusal))
+    }
+
+    #[cold]
+    fn refuse(&mut self, refusal: Refusal) -> Response {
+        respond::refuse(&self.edge.world, self.refusal.insert(refusal), &mut self.account)
     }
 
     /// Runs the steps, unless one has to wait. Returns whether it has.
@@ -104,7 +112,8 @@ impl Exchange {
             match (action, &mut self.progress.snapshot) {
                 (Action::Pure(run), _) => run(self, &mut response),
                 (Action::Io(applies, run), Some(request)) if applies(request, &response) => {
-                    response = run(&self.edge, request, response, &mut self.account).await;
+                    let result = run(&self.edge, request, response, &mut self.account).await;
+                    response = result.unwrap_or_else(|refusal| self.refuse(refusal));
                 }
                 (Action::Io(..), _) => {}
             }
@@ -120,7 +129,7 @@ type IoAction = for<'a> fn(
     &'a mut Snapshot,
     Response,
     &'a mut Account,
-) -> BoxFuture<'a, Response>;
+) -> BoxFuture<'a, Result<Response, Refusal>>;
 
 enum Action {
     Pure(PureAction),

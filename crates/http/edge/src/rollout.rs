@@ -14,7 +14,7 @@ use model::rollout::HEADER;
 use model::{Attributes, CacheKey, Host, Path};
 use ports::account::{Outcome, Side, Staging};
 use ports::resolved::Resolved;
-use ports::{Account, FunctionFault, Scheme};
+use ports::{Account, Scheme};
 use serve::{Refusal, Response, World, origin};
 
 use crate::Edge;
@@ -62,7 +62,12 @@ pub(crate) fn choose(world: &World, request: &mut ViewerRequest, account: &mut A
 
 /// Counts the head of `response`, if its request is part of a rollout. Some responses last longer
 /// than a stage.
-pub(crate) fn count(edge: &Arc<Edge>, response: &mut Response, account: &mut Account) {
+pub(crate) fn count(
+    edge: &Arc<Edge>,
+    response: &mut Response,
+    refusal: Option<&Refusal>,
+    account: &mut Account,
+) {
     let Some(staging) = account.staging.take() else { return };
     if staging.side != Side::Current {
         // Advice is about the current settings.
@@ -70,8 +75,8 @@ pub(crate) fn count(edge: &Arc<Edge>, response: &mut Response, account: &mut Acc
     }
     if staging.side == Side::Chosen {
         response.headers.unpacked().insert(HEADER, HeaderValue::from_static("candidate"));
-    } else if account.detail != Some(Refusal::Fenced.detail()) {
-        update(edge, &staging, || Url::of(account), |tally| add(tally, &staging, account));
+    } else if refusal != Some(&Refusal::Fenced) {
+        update(edge, &staging, || Url::of(account), |tally| add(tally, &staging, refusal, account));
         account.staging = Some(staging);
     }
 }
@@ -106,11 +111,9 @@ impl Url {
 }
 
 /// Returns whether it is a `GET` or `HEAD` with an error.
-fn add(tally: &mut Tally, staging: &Staging, account: &Account) -> bool {
+fn add(tally: &mut Tally, staging: &Staging, refusal: Option<&Refusal>, account: &Account) -> bool {
     let (outcome, status) = (account.outcome(), account.status);
-    let faults = [FunctionFault::Failed, FunctionFault::Invalid, FunctionFault::Busy];
-    let has_function_failed =
-        faults.into_iter().any(|fault| account.detail == Some(Refusal::Function(fault).detail()));
+    let has_function_failed = matches!(refusal, Some(Refusal::Function(_)));
     // An error page may have any status.
     let is_error = !has_function_failed && (status.is_server_error() || outcome == Outcome::Failed);
     let is_refused =

@@ -184,7 +184,6 @@ impl Services {
             limiter: Default::default(),
             encoders: Some(Arc::new(encoding::Codecs)),
             image_processor: Some(Arc::new(images::Workers::default())),
-            ask_image: serve::image::answer,
         });
         cache_port.connect(&world);
         let edge_ports = edge::Ports {

@@ -56,7 +56,6 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
         journal: parts.journal,
         encoders: parts.encoders,
         image_processor: Some(Arc::new(TextImages)),
-        ask_image: serve::image::answer,
         fills: Fills::new(parts.retained_bytes_max),
         flights: Default::default(),
         limiter: Default::default(),

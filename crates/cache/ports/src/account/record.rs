@@ -19,6 +19,8 @@ pub struct Record {
     pub steps: Vec<Step>,
     /// Gets its states in the cache.
     pub cache_states: Option<StateLog>,
+    /// Gets those of its first slice.
+    pub slice_states: Option<StateLog>,
     /// Gets those of the fills that it starts.
     pub fill_states: Option<StateLog>,
     /// The rules that it meets, also those after one that refuses it.
@@ -41,7 +43,11 @@ impl Record {
 
     /// Adds the states so far as steps, after the decision to look the request up.
     pub fn add_states(&mut self) {
-        let logs = [("cache", &self.cache_states), ("fill", &self.fill_states)];
+        let logs = [
+            ("cache", &self.cache_states),
+            ("slice", &self.slice_states),
+            ("fill", &self.fill_states),
+        ];
         let steps = logs.into_iter().filter_map(|(name, log)| {
             let effect = log.as_ref()?.lock().ok()?.join(" → ");
             (!effect.is_empty()).then(|| Step { step: name.to_owned(), effect })

@@ -47,7 +47,7 @@ impl FillBuffer {
                 Sharing::Variant(key) => fits(&fill_head.head, key),
                 Sharing::Nobody(_) | Sharing::Private(_) => false,
             },
-            Stage::Complete(_) | Stage::Broken(..) | Stage::Absent(_) => false,
+            Stage::Complete(_) | Stage::Broken(..) | Stage::Moved | Stage::Absent(_) => false,
         };
         if !open || !inner.content.has_its_beginning() || inner.readers.len() >= FILL_READERS_MAX {
             return None;
@@ -87,14 +87,15 @@ impl Reader {
         Body::Whole { chunks, bytes }
     }
 
-    /// Waits for the head.
-    pub(crate) async fn fill_head(&self) -> Result<Arc<FillHead>, Absent> {
+    /// Waits for the head; `None` if the fill has moved an entry into the cache instead.
+    pub(crate) async fn head(&self) -> Result<Option<Arc<FillHead>>, Absent> {
         poll_fn(|context| {
             let mut inner = self.fill.lock();
             match &inner.stage {
                 Stage::Open(fill_head)
                 | Stage::Complete(fill_head)
-                | Stage::Broken(fill_head, _) => Poll::Ready(Ok(fill_head.clone())),
+                | Stage::Broken(fill_head, _) => Poll::Ready(Ok(Some(fill_head.clone()))),
+                Stage::Moved => Poll::Ready(Ok(None)),
                 Stage::Absent(absent) => Poll::Ready(Err(*absent)),
                 Stage::Waiting => {
                     self.sleep(&mut inner, context);
@@ -150,7 +151,7 @@ impl Stream for Reader {
         let error = match &inner.stage {
             Stage::Complete(_) => return Poll::Ready(None),
             Stage::Broken(_, error) => error.clone(),
-            Stage::Absent(_) => BodyError::Broken("the fetch has failed".into()),
+            Stage::Moved | Stage::Absent(_) => BodyError::Broken("the fetch has failed".into()),
             Stage::Waiting | Stage::Open(_) => {
                 self.sleep(&mut inner, context);
                 return Poll::Pending;

@@ -83,7 +83,7 @@ fn a_writer_that_vanishes_before_the_head_fails_everyone() {
     drop(writer);
     assert!(read(&mut reader).unwrap().unwrap().is_err(), "no body looks complete");
     assert_eq!(
-        reader.fill_head().now_or_never().unwrap().err(),
+        reader.head().now_or_never().unwrap().err(),
         Some(Absent::Failed(Failure::Unreachable))
     );
 }

@@ -157,6 +157,13 @@ impl Writer {
         inner.wake_readers();
     }
 
+    /// Sends the readers back to the cache, which has another node's entry now.
+    pub(crate) fn complete_moved(&self) {
+        let mut inner = self.fill.lock();
+        inner.stage = Stage::Moved;
+        inner.wake_readers();
+    }
+
     /// Ends the fill without a response.
     pub(crate) fn fail(&self, absent: Absent) {
         let mut inner = self.fill.lock();

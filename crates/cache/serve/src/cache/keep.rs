@@ -9,11 +9,11 @@ use std::sync::atomic::Ordering;
 
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
-use ports::{CachedResponse, Demand, Entry, Ownership, Selectors};
+use ports::{Demand, Entry, Ownership, Selectors};
 
 use crate::cache::gate::Judge;
+use crate::cache::lookup;
 use crate::cache::ownership::Role;
-use crate::cache::{file, lookup};
 use crate::cache_request::{CacheRequest, Purpose};
 use crate::world::World;
 use crate::world::refetches::Fetched;
@@ -55,6 +55,18 @@ pub(crate) fn moved(world: &World, key: CacheKey, entry: Arc<Entry>, is_in_deman
     world.store.keep(key, entry, Demand { ownership: Ownership::Owned, requests });
 }
 
+/// The same for `request`. Returns whether that finds something new now.
+pub(crate) fn moved_for(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    entry: Arc<Entry>,
+) -> bool {
+    let before = lookup::find(world, request);
+    moved(world, key, entry, true);
+    !lookup::find(world, request).is_same(&before)
+}
+
 /// Notes that other nodes rely on the stored `entry`, which may have been a duplicate in memory.
 pub(crate) fn own(world: &World, key: CacheKey, entry: Arc<Entry>) {
     world.store.set_ownership(&key, Ownership::Owned);
@@ -73,21 +85,9 @@ pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entr
 /// Stores under the key of `request` which fields select the variants of a resource.
 pub(crate) fn signpost(world: &World, request: &CacheRequest, fields: Vec<HeaderName>) {
     if lookup::selectors(world, &request.key) != fields {
-        if let Some(replaced) = world.store.find(&request.key).filter(|it| file::is_keepable(it)) {
-            spare(world, request, &replaced);
-        }
         let distribution = Some(request.resolved.distribution.name.clone());
         let selectors = Selectors { fields: fields.into(), distribution };
         made_here(world, request, request.key, Arc::new(Entry::Varies(selectors)));
-    }
-}
-
-/// Stores a versioned file once more, where it is found whatever selects its variants.
-pub(crate) fn spare(world: &World, request: &CacheRequest, entry: &Entry) {
-    let Some(CachedResponse { object, terms, born_at, .. }) = entry.copy() else { return };
-    let spare = entry.under(&object.head.unpacked(), object.tags.clone(), *terms, *born_at);
-    if may_keep(world, request, &spare, false) {
-        moved(world, file::spare_key(request), Arc::new(spare), true);
     }
 }
 
@@ -115,13 +115,16 @@ fn sample(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) {
     });
 }
 
-fn may_keep(world: &World, request: &CacheRequest, entry: &Entry, is_stale: bool) -> bool {
+pub(crate) fn may_keep(
+    world: &World,
+    request: &CacheRequest,
+    entry: &Entry,
+    is_stale: bool,
+) -> bool {
     let Some(copy) = entry.copy() else { return false };
     let object = &copy.object;
-    let is_worse = is_worse(world, request, object.head.status)
-        || matches!(entry, Entry::Object(_)) && lookup::awaits_lease(world, request, object);
     let judge = Judge::new(world, request);
-    !is_worse
+    !is_worse(world, request, object.head.status)
         && judge.lets_keep(object.head.as_of, &object.tags, copy.born_at, is_stale)
         && !matches!(entry, Entry::Derived(derived) if !judge.lets_use(derived))
 }

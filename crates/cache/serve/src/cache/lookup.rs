@@ -13,7 +13,6 @@ use futures_util::future::BoxFuture;
 use http::header::RANGE;
 use http::{HeaderName, StatusCode};
 use model::fields::Common;
-use model::object::Head;
 use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 use ports::account::Verdict;
@@ -293,27 +292,6 @@ fn judge(
         found.was_purged = found.copy.take_if(|_| matches!(found.gate, Gate::Old)).is_some();
     }
     found
-}
-
-/// Whether the copy for `request` is a versioned file that `response` says is missing, and that this
-/// node would go on serving if it had a lease.
-pub(crate) fn awaits_lease(
-    world: &World,
-    request: &CacheRequest,
-    response: &model::Object,
-) -> bool {
-    let site = &request.resolved.distribution;
-    if !site.versioned_files.is_on() || Judge::new(world, request).is_vouched_for() {
-        return false;
-    }
-    let found = find(world, request);
-    let Head { status, headers, .. } = &response.head;
-    found.copy().is_some_and(|copy| copy.object.tags.is_versioned())
-        && policy::versioned::is_missing(
-            *status,
-            &headers.unpack(),
-            site.origin_of(request.behavior()),
-        )
 }
 
 /// The request headers that select among the copies under `key`, as far as memory knows them.

@@ -20,7 +20,8 @@ use crate::buffer::reader::discard;
 use crate::cache_request::{CacheRequest, Purpose};
 use crate::derived::input::{self, Encoded};
 use crate::derived::{self, DELTA, DELTA_COPY};
-use crate::fill::{Computed, ask};
+use crate::fill::ask;
+use crate::fill::sources::Computed;
 use crate::lend;
 use crate::lineage::Lineage;
 use crate::offered::Dictionary;
@@ -89,7 +90,7 @@ async fn from_owner(
     request: CacheRequest,
     old: Arc<Dictionary>,
 ) -> Option<Computed> {
-    let new = input::read(&world, &request).await?;
+    let new = super::file::read(&world, &request).await?;
     let hashes = [old.available.hash, new.hash(&world).await?];
     let wanted = DeltaRequest { old_path: old.resolved.requested_url.path.clone(), hashes };
     let (ordinary_bytes, body) = match DELTA.owner(&world, &owner_key(&request, &wanted)) {
@@ -146,8 +147,8 @@ async fn compute(
     };
     let resolved = for_new.resolved.beside(old_path)?;
     let for_old = CacheRequest { key: resolved.key(&for_new.headers), resolved, ..for_new.clone() };
-    let old = input::read(&world, &for_old).await?;
-    let new = input::read(&world, &for_new).await?;
+    let old = super::file::read(&world, &for_old).await?;
+    let new = super::file::read(&world, &for_new).await?;
     let bodies = [old.body, new.body];
     let (ordinary, delta) = input::compute(&world, move |it| encode(it, &bodies, hashes)).await?;
     world.fills.versioned.counts.add(for_new.site(), |counts| counts.computed += 1);

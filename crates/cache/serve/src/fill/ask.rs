@@ -19,10 +19,12 @@ use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Qu
 
 use crate::buffer::FillBuffer;
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
+use crate::fill::sources::FillSource;
 use crate::legacy;
-use crate::origin::{self, Known, UpstreamResponse};
+use crate::origin::{self, Known};
 use crate::race::{best, within};
-use crate::route::{Route, Upstream};
+use crate::route::Route;
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
 /// How long the owner of a run waits for the object's owner. It is long, since giving up on a
@@ -35,24 +37,26 @@ const BACKGROUND_PROTOCOL: u16 = 6;
 /// What a source answered; `None` means that the next one must be asked.
 pub(crate) type Reply = Option<Result<Box<UpstreamResponse>, Failure>>;
 
-/// Asks `upstream`, which was the next on `route`.
+/// Asks `source`, which was the next on `route`.
 pub(super) async fn one(
     world: &Arc<World>,
     request: &CacheRequest,
     known: Known<'_>,
     route: &mut Route,
-    upstream: Upstream,
-    fill: Option<&Arc<FillBuffer>>,
+    source: &mut FillSource,
+    buffer: Option<&Arc<FillBuffer>>,
 ) -> Reply {
     let question = |tier| next_question(route, world, request, known, tier);
-    match upstream {
-        Upstream::PeerCache(name) => {
-            Box::pin(ask_cache(world, request, name, question(route.rank()))).await.map(Ok)
+    match source {
+        FillSource::OwnerCache(name) => {
+            Box::pin(ask_cache(world, request, name.clone(), question(route.rank()))).await.map(Ok)
         }
-        Upstream::Parent(name, tier) => {
+        FillSource::Parent(name, tier) => {
+            let tier = *tier;
             let question = question(tier);
             // This peer may ask the origin, and the next one must be able to.
             route.hedge_id = None;
+            let name = name.clone();
             let reply = match tier {
                 Tier::Regional => Box::pin(hedged(world, request, route, name, question)).await,
                 Tier::Edge | Tier::Shield => Box::pin(peer(world, request, name, question)).await,
@@ -60,11 +64,13 @@ pub(super) async fn one(
             route.lost_shield |= reply.is_none() && tier == Tier::Shield;
             reply
         }
-        Upstream::OwnShield => Box::pin(ask_itself(world, request, question(Tier::Shield))).await,
-        Upstream::Origin if request.headers.metadata.image.is_some() => {
-            Box::pin(ask_image(world, request, known)).await
+        FillSource::OwnShield => Box::pin(ask_itself(world, request, question(Tier::Shield))).await,
+        FillSource::Resize(resize) => {
+            let headers = conditional_headers(request, known);
+            Some(resize(world.clone(), CacheRequest { headers, ..request.clone() }).await)
         }
-        Upstream::Origin => Some(origin::ask(world, request, known, fill).await),
+        FillSource::Origin => Some(origin::ask(world, request, known, buffer).await),
+        FillSource::Download(_) | FillSource::PreviousOwners(_) | FillSource::Recipe(_) => None,
     }
 }
 
@@ -154,16 +160,6 @@ async fn ask_itself(world: &Arc<World>, request: &CacheRequest, question: Questi
     let answer = PeerAnswer { answer, body: body.into_stream() };
     let name = world.name.clone();
     reply(world, request, answer, (name, Tier::Shield), requested_at)
-}
-
-/// Has this node make a resized image. Its original is cached, and so is judged like a peer's copy.
-async fn ask_image(world: &Arc<World>, request: &CacheRequest, known: Known<'_>) -> Reply {
-    let requested_at = world.host.now();
-    let asked = CacheRequest { headers: conditional_headers(request, known), ..request.clone() };
-    let (answer, body, bypass) = (world.ask_image)(world.clone(), asked).await;
-    let answer = PeerAnswer { answer, body: body.into_stream() };
-    let reply = reply(world, request, answer, (world.name.clone(), Tier::Shield), requested_at)?;
-    Some(reply.map(|answer| Box::new(UpstreamResponse { bypass, ..*answer })))
 }
 
 /// Asks a peer.

@@ -34,17 +34,29 @@ pub(crate) enum Collapsed {
 pub(crate) struct Lead {
     pub(crate) writer: Writer,
     pub(super) reader: Reader,
-    pub(super) key: FillKey,
-    pub(super) is_shared: bool,
-    pub(super) aliases: Vec<FillKey>,
+    pub(crate) listing: Listing,
 }
 
-impl Lead {
-    /// Lets requests find the fill under `key` too.
-    pub(crate) fn also_at(&mut self, world: &World, key: CacheKey) {
+/// Where other requests find a fill.
+pub(crate) struct Listing {
+    pub(super) key: FillKey,
+    /// Whether they find it under `key`.
+    pub(super) is_shared: bool,
+    /// Where they find it too, if the resource has variants.
+    aliases: Vec<FillKey>,
+}
+
+impl Listing {
+    pub(crate) fn add_alias(&mut self, world: &World, key: CacheKey, buffer: &Arc<FillBuffer>) {
         let alias = self.key.with_key(key);
-        world.fills.also_at(alias, self.writer.fill());
+        world.fills.also_at(alias, buffer);
         self.aliases.push(alias);
+    }
+
+    pub(super) fn leave(&mut self, world: &World, buffer: &Arc<FillBuffer>) {
+        for key in self.is_shared.then_some(self.key).into_iter().chain(self.aliases.drain(..)) {
+            world.fills.leave(key, buffer);
+        }
     }
 }
 
@@ -69,8 +81,9 @@ impl Wanted<'_> {
             return Ok(Collapsed::Join(reader));
         }
         may_lead(fill)?;
-        let lead = Lead { is_shared: true, ..self.lead_alone(world) };
-        running.insert(lead.key, lead.writer.fill().clone());
+        let mut lead = self.lead_alone(world);
+        lead.listing.is_shared = true;
+        running.insert(lead.listing.key, lead.writer.fill().clone());
         Ok(Collapsed::Lead(lead))
     }
 
@@ -83,6 +96,6 @@ impl Wanted<'_> {
         let (fill, writer) =
             FillBuffer::start(provenance.unwrap_or(own), now, bypass, request.headers.clone());
         let reader = fill.join().expect("a fill that has just started has room for its reader");
-        Lead { writer, reader, key, is_shared: false, aliases: Vec::new() }
+        Lead { writer, reader, listing: Listing { key, is_shared: false, aliases: Vec::new() } }
     }
 }

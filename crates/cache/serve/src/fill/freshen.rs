@@ -14,10 +14,11 @@ use ports::{Entry, entry};
 use wire::exchange::Failure;
 
 use super::revalidate::{self, Confirmed};
-use super::{FillTask, Sources, Step, object, sample};
+use super::{FillTask, Step, object, sample};
 use crate::buffer::{Absent, Brings, Sharing};
 use crate::manifest::Manifest;
-use crate::origin::UpstreamResponse;
+use crate::upstream::UpstreamResponse;
+use crate::versioned;
 use crate::world::comparison::{Comparison, Subject};
 
 /// A stored copy, updated after a 304.
@@ -45,21 +46,32 @@ impl FillTask<'_> {
                 let provenance = (as_of, entry::born_at(&answer.head), None);
                 self.stale().and_then(|it| self.freshened(it, provenance, &answer))
             }
-            Confirmed::Another if self.has_asked_again => return Step::fail(Failure::Unreachable),
             Confirmed::Another => None,
         };
         if let Some(freshened) = freshened {
-            return Step::Freshen(answer, freshened);
+            Step::Freshen(answer, freshened)
+        } else if self.sources.restart(object::route(world, request, &self.listing)) {
+            Step::Ask
+        } else {
+            Step::fail(Failure::Unreachable)
         }
-        self.sources = Sources::Route(object::route(world, request, self.key, self.is_shared));
-        self.has_asked_again = true;
-        Step::Ask
+    }
+
+    /// `entry` under the head of `answer`, which says nothing about purges.
+    pub(super) fn renewed(
+        &self,
+        entry: &Arc<Entry>,
+        proof: Proof,
+        answer: &UpstreamResponse,
+    ) -> Option<Box<Freshened>> {
+        let copy = entry.copy()?;
+        self.freshened(entry, (copy.object.head.as_of, copy.born_at, Some(proof)), answer)
     }
 
     /// Updates `entry` after a 304 (RFC 9111 §4.3.4). The 304 proves the content, unless
     /// there is only an older `proof`. Returns `None` if the slices of a large object could not be
     /// found under the new head.
-    pub(super) fn freshened(
+    fn freshened(
         &self,
         entry: &Arc<Entry>,
         (as_of, born_at, proof): (LogPosition, Moment, Option<Proof>),
@@ -72,12 +84,7 @@ impl FillTask<'_> {
         // The stored fields may depend on all headers that have selected the copy so far.
         let implicit = [&stored, &answer.head].map(|head| caching::implicit_vary(&head.headers));
         stored::set_implicit_vary(&mut head.headers, &implicit.concat());
-        if object.tags.is_versioned() {
-            caching::add_tag(&mut head.headers, model::tag::VERSIONED);
-            if caching::has_added_tag(&stored.headers, model::tag::CREDENTIALED) {
-                caching::add_tag(&mut head.headers, model::tag::CREDENTIALED);
-            }
-        }
+        versioned::copy_tags(object, &mut head.headers);
         let storability = self.request.storability(head.status, &head.headers);
         let terms = self.terms(&head, &storability, answer.privacy);
         if let Entry::Manifest(_) = entry.as_ref() {
@@ -107,8 +114,7 @@ impl FillTask<'_> {
                 COOKIE_COMPARISON_MEMORY,
             );
         }
-        self.is_confirmed = self.stale().is_some_and(|it| Arc::ptr_eq(it, &entry));
-        let mut fill_head = self.fill_head(answer, tags, terms);
+        let mut fill_head = self.fill_head(answer, tags, terms, Some(&entry));
         fill_head.revalidated = revalidated;
         if let (Ok(terms), Sharing::Variant(key)) = (terms, fill_head.sharing) {
             let head = self.stored_head(&fill_head, &fill_head.head);

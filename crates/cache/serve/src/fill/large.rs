@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use caching::{Part, Ranged, Terms, Validators};
 use http::{Method, StatusCode};
-use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::limits::{HIT_FOR_MISS, SLICED_BYTES_MIN};
 use model::object::Head;
 use ports::account::Source;
@@ -19,7 +18,8 @@ use crate::buffer::download::Download;
 use crate::buffer::{Brings, Sharing};
 use crate::fill::{FillTask, Step};
 use crate::manifest::Manifest;
-use crate::origin::UpstreamResponse;
+use crate::upstream::UpstreamResponse;
+use crate::versioned;
 
 /// The slices of a large object that an answer contains.
 pub(super) struct Slices {
@@ -45,10 +45,7 @@ impl FillTask<'_> {
             return None;
         }
         let length = answer.body_bytes?;
-        // Only a whole file can be kept, or be sent as a delta.
-        if length <= DICTIONARY_BYTES_MAX as u64
-            && caching::has_added_tag(&head.headers, model::tag::VERSIONED)
-        {
+        if versioned::must_stay_whole(&head.headers, length) {
             return None;
         }
         let ranged =
@@ -130,7 +127,7 @@ impl FillTask<'_> {
         let tags = self.tags(&answer.head, caching::states_lifetime(&answer.head.headers, policy));
         let body = mem::replace(&mut answer.body, Body::Empty).into_stream();
         self.mark(&answer, Ok(terms));
-        let mut fill_head = self.fill_head(answer, tags, Ok(terms));
+        let mut fill_head = self.fill_head(answer, tags, Ok(terms), None);
         let mut copy = self.copy(&fill_head, &fill_head.head, terms, Vec::new());
         copy.object.body_bytes = part.length;
         let entry = Arc::new(Entry::Manifest(copy));
@@ -139,7 +136,7 @@ impl FillTask<'_> {
             return Step::fail(Failure::Unreachable);
         };
         let downloads = &self.world.fills.downloads;
-        let object = (manifest.clone(), self.key.tier);
+        let object = (manifest.clone(), self.listing.key.tier);
         let share = self.resources.share.take();
         let download = Download::begin(downloads, self.request, object, part, body, share);
         fill_head.brings = Brings::Slices(manifest, Some(download));

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 use std::mem;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,21 +16,22 @@ use ports::resolved::Resolved;
 use ports::{Body, CachedResponse, Entry};
 use wire::exchange::{AcceptStale, Privacy};
 
-use super::collapse::Lead;
+use super::collapse::{Lead, Listing};
+use super::sources::{Resize, Sources};
 use super::stream::EntryParts;
-use super::{FillTask, Resources, Sources, Step, Target, crowd, sample, uncacheable};
+use super::{FillTask, Resources, Step, Target, crowd, sample, uncacheable};
 use crate::buffer::reader::Reader;
 use crate::buffer::server_error::ServerError;
 use crate::buffer::{Brings, FillHead, Sharing};
+use crate::cache::keep;
 use crate::cache::lookup::{self, Found};
-use crate::cache::{file, keep};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::manifest;
-use crate::origin::UpstreamResponse;
 use crate::route::Route;
+use crate::upstream::UpstreamResponse;
+use crate::versioned::{self, Replacement, VersionedFile};
 use crate::world::World;
 use crate::world::comparison::Expected;
-use crate::world::fills::FillKey;
 
 const LARGE_IMAGE_BYTES: u64 = 100_000;
 
@@ -42,6 +42,7 @@ pub(crate) fn start(
     lead: Lead,
     found: &Found,
     expected: Option<Arc<Expected>>,
+    resize: Option<Resize>,
     resources: Resources,
 ) -> Reader {
     let has_own = found.facts_for_serving(found.judged_at).is_some_and(caching::may_serve_on_error);
@@ -62,17 +63,17 @@ pub(crate) fn start(
     {
         request.headers.metadata.pool_member.get_or_insert(member.mark);
     }
-    let route = route(world, &request, lead.key, lead.is_shared).hedged_as(request.hedge_id);
+    let route = route(world, &request, &lead.listing).hedged_as(request.hedge_id);
     let target = Target::Object { stale, expected };
-    super::start(world, request, lead, target, Sources::Route(route), resources)
+    super::start(world, request, lead, target, Sources::on(route, resize), resources)
 }
 
 /// A fill that others can join only asks tiers above the one in which they find it, even if an
 /// owner has come back since: else its own question could wait for it.
-pub(super) fn route(world: &World, request: &CacheRequest, key: FillKey, is_shared: bool) -> Route {
+pub(super) fn route(world: &World, request: &CacheRequest, listing: &Listing) -> Route {
     match request.bypass {
         CacheBypass::All => Route::straight(world, request),
-        _ if is_shared => Route::above(world, request, key.tier),
+        _ if listing.is_shared => Route::above(world, request, listing.key.tier),
         _ => Route::plan(world, request).alone(),
     }
 }
@@ -86,15 +87,26 @@ impl<'a> FillTask<'a> {
         if let Target::Object { expected, .. } = self.target { expected.as_deref() } else { None }
     }
 
+    pub(super) fn file(&self) -> VersionedFile<'a> {
+        let FillTask { world, request, .. } = *self;
+        VersionedFile { world, request, key: self.listing.key.key, stale: self.stale() }
+    }
+
     pub(super) async fn classify_object(&mut self, mut answer: Box<UpstreamResponse>) -> Step {
         if answer.head.status == StatusCode::NOT_MODIFIED {
             return self.classify_not_modified(answer);
         }
-        if self.is_lost(&answer) {
-            answer = match Box::pin(self.keep_instead(answer)).await {
-                ControlFlow::Break(step) => return step,
-                ControlFlow::Continue(answer) => answer,
-            };
+        let file = self.file();
+        if file.is_lost(&answer) {
+            match Box::pin(file.replace(&mut answer, self.may_search())).await {
+                Some(Replacement::Renewed(entry, proof)) => {
+                    if let Some(copy) = self.renewed(&entry, proof, &answer) {
+                        return Step::Freshen(answer, copy);
+                    }
+                }
+                Some(Replacement::Moved) => return Step::Moved,
+                None => {}
+            }
         }
         if let Some(slices) = self.slices_of(&mut answer) {
             return Step::Split(answer, slices);
@@ -127,7 +139,7 @@ impl<'a> FillTask<'a> {
         }
         let tags = self.tags(&answer.head, storability.states_lifetime || terms.is_err());
         let comparable = self.mark(&answer, terms);
-        let mut fill_head = self.fill_head(answer, tags, terms);
+        let mut fill_head = self.fill_head(answer, tags, terms, None);
         fill_head.is_stored = self.will_store(&fill_head);
         if let Some(key) = comparable {
             let body = sample::with_cookie(world, request, key, &fill_head, body.into_stream());
@@ -196,23 +208,26 @@ impl<'a> FillTask<'a> {
             return (answer.source == Source::Origin).then_some(key);
         }
         if self.expected().is_none() {
-            uncacheable::note(world, request, self.key.key, answer.head.status, terms);
+            uncacheable::note(world, request, self.listing.key.key, answer.head.status, terms);
         }
         None
     }
 
-    /// What the readers learn of `answer`.
+    /// What the readers learn of `answer`, which may be a new head for the entry `freshened`.
     pub(super) fn fill_head(
         &mut self,
         answer: UpstreamResponse,
         tags: Tags,
         terms: Result<Terms, Unstorable>,
+        freshened: Option<&Arc<Entry>>,
     ) -> FillHead {
-        if terms.is_ok() && answer.source == Source::Origin && !self.is_confirmed {
+        let is_confirmed = self.stale().zip(freshened).is_some_and(|(it, to)| Arc::ptr_eq(it, to));
+        // Each image counts once: where it enters the mesh, and not again when it is confirmed.
+        if terms.is_ok() && answer.source == Source::Origin && !is_confirmed {
             self.count_convertible(&answer);
         }
         let sharing = match (terms, answer.privacy) {
-            (Ok(terms), _) => Sharing::Variant(self.share_variant(&answer, terms)),
+            (Ok(terms), _) => Sharing::Variant(self.share_variant(&answer, terms, is_confirmed)),
             (Err(reason), Privacy::Private) => Sharing::Private(reason.as_str()),
             (Err(reason), _) => Sharing::Nobody(reason.as_str()),
         };
@@ -236,26 +251,31 @@ impl<'a> FillTask<'a> {
     }
 
     /// Lets requests for the variant in `answer` find the fill, and returns its key.
-    fn share_variant(&mut self, answer: &UpstreamResponse, terms: Terms) -> CacheKey {
+    fn share_variant(
+        &mut self,
+        answer: &UpstreamResponse,
+        terms: Terms,
+        is_confirmed: bool,
+    ) -> CacheKey {
         let FillTask { world, request, .. } = *self;
         let fields = caching::selectors(&answer.head.headers).into_fields();
         // A copy that was only confirmed stays where it is, and so do its slices.
-        let stays = self.is_confirmed && request.variants(&fields).any(|it| it == self.key.key);
-        let key = if stays { self.key.key } else { request.variant_with(&fields, &answer.head) };
+        let stays = is_confirmed && request.variants(&fields).any(|it| it == self.listing.key.key);
+        let key =
+            if stays { self.listing.key.key } else { request.variant_with(&fields, &answer.head) };
         if !fields.is_empty() {
             if answer.source == Source::Origin {
                 sample::with_headers(world, request, key, &answer.head, terms, self.writer.fill());
             }
+            versioned::before_signpost(world, request);
             keep::signpost(world, request, fields);
         }
         let is_open_now = match self.expected() {
             Some(expected) => !expected.needs_body(),
-            None => self.is_shared && key != request.key && key != self.key.key,
+            None => self.listing.is_shared && key != request.key && key != self.listing.key.key,
         };
         if is_open_now {
-            let alias = self.key.with_key(key);
-            world.fills.also_at(alias, self.writer.fill());
-            self.aliases.push(alias);
+            self.listing.add_alias(world, key, self.writer.fill());
         }
         key
     }
@@ -264,16 +284,23 @@ impl<'a> FillTask<'a> {
     pub(super) fn drop_replaced(&self, key: CacheKey, entry: &Arc<Entry>) {
         let FillTask { world, request, .. } = *self;
         let is_stored = || world.store.find(&key).is_some_and(|it| Arc::ptr_eq(&it, entry));
-        if self.stale().is_none() || key == self.key.key || key == request.key || !is_stored() {
+        if self.stale().is_none()
+            || key == self.listing.key.key
+            || key == request.key
+            || !is_stored()
+        {
             return;
         }
         let fields = lookup::selectors(world, &request.key);
         let is_fresh =
             |it: &CachedResponse| it.terms.is_fresh_at(it.object.head.age_at(world.host.now()));
-        let reloaded =
-            self.stale().and_then(|it| it.copy()).is_some_and(is_fresh).then_some(self.key.key);
+        let reloaded = self
+            .stale()
+            .and_then(|it| it.copy())
+            .is_some_and(is_fresh)
+            .then_some(self.listing.key.key);
         for earlier in request.variants(&fields).take_while(|it| *it != key).chain(reloaded) {
-            if let Some(old) = world.store.find(&earlier).filter(|it| !file::is_keepable(it)) {
+            if let Some(old) = world.store.find(&earlier).filter(|it| !it.is_keepable()) {
                 world.store.drop_if(&earlier, &old);
             }
         }

@@ -10,48 +10,46 @@ use model::{CacheKey, NodeName, Tier};
 use ports::{CachedResponse, Entry};
 use wire::transfer::Filter;
 
-use super::{FillTask, Sources, Step, Target};
-use crate::buffer::{Absent, FillHead};
+use super::sources::FillSource;
+use super::{FillTask, Step, Target};
+use crate::buffer::FillHead;
 use crate::cache::gate::Judge;
 use crate::cache::{keep, lookup, slices};
 use crate::cache_request::{CacheBypass, Purpose};
 use crate::manifest::Manifest;
-use crate::transfer::may_mean_missing;
 use crate::transfer::search::{Fallback, Search};
 
 impl FillTask<'_> {
-    /// The search, if it is the next source. An owner asks before it turns to the next tier.
-    pub(super) fn next_search(&mut self) -> Option<Search> {
-        if self.has_searched || !self.is_shared || !self.may_search() {
+    /// The previous owners, if they are the next source. An owner asks them before it turns to the
+    /// next tier, and any node before it turns to the origin.
+    pub(super) fn previous_owners(&mut self) -> Option<FillSource> {
+        // A fill that is not shared follows a response that could not be stored.
+        if self.sources.has_searched || !self.listing.is_shared || !self.may_search() {
             return None;
         }
-        let fallback = match (&self.sources, self.target) {
-            (Sources::Route(route), _) if route.object_owner.is_some() => return None,
-            (Sources::Route(route), _) if route.is_at_origin() => Fallback::Origin,
-            (Sources::Route(route), _) if route.rank() >= self.request.tier.max(Tier::Regional) => {
+        let fallback = match (&self.sources.route, self.target) {
+            (Some(route), _) if route.object_owner.is_some() => return None,
+            (Some(route), _) if route.is_at_origin() => Fallback::Origin,
+            (Some(route), _) if route.rank() >= self.request.tier.max(Tier::Regional) => {
                 Fallback::Parent
             }
-            (Sources::Compute(_), Target::Derived { has_owner: true, .. }) => Fallback::Compute,
+            (None, Target::Derived { has_owner: true, .. }) => Fallback::Compute,
             _ => return None,
         };
-        self.has_searched = true;
+        self.sources.has_searched = true;
         if self.stale().and_then(|it| it.copy()).is_some_and(|it| !self.may_be_fresher(it)) {
             return None;
         }
-        Search::plan(
-            self.world,
-            self.request,
-            &self.wanted_keys(),
-            fallback,
-            self.peer_without_copy(),
-        )
+        let keys = self.wanted_keys();
+        Search::plan(self.world, self.request, &keys, fallback, self.peer_without_copy())
+            .map(FillSource::PreviousOwners)
     }
 
     /// The peer that has asked for all of this object, without validators.
     fn peer_without_copy(&self) -> Option<&NodeName> {
         let request = self.request;
         request.peer.as_ref().filter(|_| {
-            matches!(self.target, Target::Object { .. })
+            self.is_object()
                 && request.purpose == Purpose::Peer
                 && request.slice.is_none()
                 && !request.speaks_of_a_copy()
@@ -60,13 +58,14 @@ impl FillTask<'_> {
 
     fn wanted_keys(&self) -> Vec<CacheKey> {
         match self.target {
-            Target::Object { .. } if self.key.key != self.request.key => {
+            Target::Object { .. } if self.listing.key.key != self.request.key => {
                 self.request.variants(&lookup::selectors(self.world, &self.request.key)).collect()
             }
-            _ => vec![self.key.key],
+            _ => vec![self.listing.key.key],
         }
     }
 
+    /// Not after several moves, nor if only the origin will do: past all caches, or to compare.
     pub(super) fn may_search(&self) -> bool {
         !self.resources.skips_search
             && self.request.bypass != CacheBypass::All
@@ -80,9 +79,8 @@ impl FillTask<'_> {
     }
 
     /// The next step, if a node has the entry.
-    pub(super) async fn search(&mut self, search: Search) -> Option<Step> {
+    pub(super) async fn search(&mut self, search: &Search) -> Option<Step> {
         let FillTask { world, request, .. } = *self;
-        self.transitions.explain(|| "previous owners".to_owned());
         let filter = if self.stale().is_some() { Filter::Fresh } else { Filter::Any };
         let keys = self.wanted_keys();
         let (key, entry) = search.find(world, &keys, filter).await?;
@@ -93,14 +91,10 @@ impl FillTask<'_> {
         }
         let copy = match (self.target, &*entry) {
             (Target::Object { .. }, Entry::Varies(_)) if self.stale().is_some() => return None,
-            (Target::Object { .. }, _)
-                if request.may_be_versioned() && may_mean_missing(&entry) =>
-            {
-                return None;
-            }
+            (Target::Object { .. }, _) if self.file().may_be_hidden_by(&entry) => return None,
             (Target::Object { .. }, _) => {
-                self.move_last_slice(&search, key, &entry).await;
-                return self.store_moved(key, entry);
+                self.move_last_slice(search, key, &entry).await;
+                return keep::moved_for(world, request, key, entry).then_some(Step::Moved);
             }
             (Target::Slice(manifest, _), Entry::Slice(copy))
                 if slices::is_usable(&Judge::new(world, request), manifest, copy) =>
@@ -117,16 +111,7 @@ impl FillTask<'_> {
             object.tags.clone(),
             Some(object.body_bytes),
         );
-        self.is_handed_over = true;
         Some(Step::Store(entry, Arc::new(fill_head), None))
-    }
-
-    /// Stores `entry`, and ends the fill if the request now finds something new.
-    pub(super) fn store_moved(&self, key: CacheKey, entry: Arc<Entry>) -> Option<Step> {
-        let before = lookup::find(self.world, self.request);
-        keep::moved(self.world, key, entry, true);
-        (!lookup::find(self.world, self.request).is_same(&before))
-            .then(|| Step::fail(Absent::Moved))
     }
 
     /// Without one of two slices, a manifest would count as a download that has barely begun.

@@ -20,8 +20,10 @@ use crate::buffer::writer::Writer;
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheRequest, Occasion};
 use crate::fill::ask;
-use crate::origin::{Known, UpstreamResponse};
+use crate::fill::sources::Sources;
+use crate::origin::Known;
 use crate::route::Route;
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
 /// How often one body may be resumed.
@@ -34,7 +36,7 @@ pub(crate) async fn rest(
     request: &CacheRequest,
     writer: &Writer,
     head: &Head,
-    route: &mut Route,
+    sources: &mut Sources,
     occasion: Occasion,
 ) -> Option<(Head, BodyStream)> {
     // The head may have been sent already, so the rest must reflect at least its log position.
@@ -43,9 +45,12 @@ pub(crate) async fn rest(
     let start = Known::Start(&missing, occasion);
     let applied = request.applied.max(head.as_of);
     let request = &CacheRequest { applied, slice: None, ..request.for_copy(&head.headers) };
-    let answered = match first_answer(world, request, start, route).await {
+    let answered = match first_answer(world, request, start, sources).await {
         Some(answered) => answered,
-        None => first_answer(world, request, start, &mut Route::straight(world, request)).await?,
+        None => {
+            let mut last = Sources::on(Route::straight(world, request), sources.resize);
+            first_answer(world, request, start, &mut last).await?
+        }
     };
     let same = is_same_response(head, &answered.head);
     // Rule R3: purges find the body by the first response's tags, so the rest may have no others.
@@ -73,11 +78,12 @@ async fn first_answer(
     world: &Arc<World>,
     request: &CacheRequest,
     known: Known<'_>,
-    route: &mut Route,
+    sources: &mut Sources,
 ) -> Option<Box<UpstreamResponse>> {
     loop {
-        let upstream = route.next_upstream(world.tiers)?;
-        if let Some(reply) = ask::one(world, request, known, route, upstream, None).await {
+        let mut source = sources.next(world.tiers)?;
+        let route = sources.route.as_mut()?;
+        if let Some(reply) = ask::one(world, request, known, route, &mut source, None).await {
             return reply.ok();
         }
     }

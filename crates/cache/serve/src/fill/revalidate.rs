@@ -13,7 +13,8 @@ use ports::entry::proof::Proof;
 
 use crate::cache::gate::{Gate, Judge};
 use crate::cache_request::CacheRequest;
-use crate::origin::UpstreamResponse;
+use crate::upstream::UpstreamResponse;
+use crate::versioned;
 use crate::world::World;
 
 /// A request to revalidate a copy.
@@ -53,15 +54,10 @@ pub(crate) fn begin<'a>(
     request: &CacheRequest,
     copy: &'a CachedResponse,
 ) -> Option<Revalidation<'a>> {
-    // If the origin has the file again, the copy must lose its tag.
-    if copy.object.tags.is_kept() {
+    if !versioned::may_revalidate(request, &copy.object) {
         return None;
     }
     let headers = &copy.object.head.headers.unpack();
-    // The same if the origin gives it to a request without credentials.
-    if caching::has_added_tag(headers, model::tag::CREDENTIALED) && !request.has_credentials() {
-        return None;
-    }
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
         Gate::Serve(_) if request.has_origin_group() => {
             (Validators::strong(headers), Strength::Any)

@@ -15,7 +15,7 @@ use crate::buffer::cutter::Cutter;
 use crate::buffer::{Absent, FillHead};
 use crate::cache::gate::Judge;
 use crate::manifest::Manifest;
-use crate::origin::UpstreamResponse;
+use crate::upstream::UpstreamResponse;
 
 impl FillTask<'_> {
     pub(super) async fn classify_slice(

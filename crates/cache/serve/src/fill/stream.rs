@@ -13,7 +13,7 @@ use ports::account::Source;
 use ports::entry::proof::Proof;
 use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Entry};
 
-use super::{Abort, FillTask, Sources, Step, Target, resume};
+use super::{Abort, FillTask, Step, Target, resume};
 use crate::buffer::{FillHead, Sharing};
 use crate::cache_request::{CacheRequest, Occasion};
 use crate::lend::Loan;
@@ -144,7 +144,7 @@ impl FillTask<'_> {
         let FillHead { head, source, sharing, .. } = &*transfer.fill_head;
         let is_from_origin = *source == Source::Origin;
         let failed = Step::Abort(if is_from_origin { Abort::GivenUp } else { Abort::Broken });
-        let (Sources::Route(route), 1..) = (&mut self.sources, transfer.resumes_left) else {
+        let (Some(route), 1..) = (&mut self.sources.route, transfer.resumes_left) else {
             return failed;
         };
         route.note_broken(source);
@@ -159,7 +159,8 @@ impl FillTask<'_> {
             Sharing::Nobody(_) | Sharing::Private(_) => self.request,
         };
         let occasion = if is_from_origin { Occasion::Completion } else { Occasion::Wish };
-        let rest = resume::rest(self.world, request, &self.writer, head, route, occasion);
+        let rest =
+            resume::rest(self.world, request, &self.writer, head, &mut self.sources, occasion);
         transfer.may_switch = false;
         let Some((rest, body)) = rest.await else {
             // A slow body is better than none.
@@ -192,7 +193,7 @@ impl FillTask<'_> {
         matches!(&fill_head.source, Source::Peer(name, _) if self.world.outliers.is_ejected(name))
     }
 
-    fn is_object(&self) -> bool {
+    pub(super) fn is_object(&self) -> bool {
         matches!(self.target, Target::Object { .. })
     }
 

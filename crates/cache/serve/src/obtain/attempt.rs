@@ -154,7 +154,6 @@ impl From<Absent> for RetryReason {
             Absent::Failed(failure) => RetryReason::Failed(failure),
             Absent::Overtaken => RetryReason::Purged,
             Absent::OtherVersion => RetryReason::OtherVersion,
-            Absent::Moved => RetryReason::Moved,
         }
     }
 }

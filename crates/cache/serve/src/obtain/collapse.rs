@@ -8,15 +8,18 @@ use model::{CacheKey, RequestHeaders, Tier};
 use wire::exchange::Failure;
 
 use super::attempt::{Attempt, Coalescing, RetryReason};
+use super::original;
 use crate::buffer::FillBuffer;
 use crate::buffer::reader::Reader;
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheRequest, Purpose};
-use crate::fill::collapse::{Collapsed, Wanted};
+use crate::fill::collapse::{Collapsed, Lead, Wanted};
+use crate::fill::sources::Resize;
 use crate::fill::{Resources, object, share};
 use crate::route::Route;
 use crate::world::World;
+use crate::world::comparison::Expected;
 use crate::world::fills::FillKey;
 
 /// Why a request neither reads a fill nor starts one.
@@ -71,9 +74,22 @@ pub(super) fn join(
     let mut collapsed =
         wanted.join_or_lead(world, &judge, |head, key| request.selects(head, key), may_lead)?;
     if let (Collapsed::Lead(lead), Some(key)) = (&mut collapsed, any_coding(request, found)) {
-        lead.also_at(world, key);
+        lead.listing.add_alias(world, key, lead.writer.fill());
     }
     Ok(collapsed)
+}
+
+/// Starts the fill of `lead`. The origin is never asked for a size of an image.
+pub(super) fn start(
+    world: &Arc<World>,
+    request: Box<CacheRequest>,
+    lead: Lead,
+    found: &Found,
+    expected: Option<Arc<Expected>>,
+    resources: Resources,
+) -> Reader {
+    let resize = request.headers.metadata.image.map(|_| original::resized as Resize);
+    object::start(world, request, lead, found, expected, resize, resources)
 }
 
 /// Updates a stale copy in the background, unless that is in progress already (RFC 5861 §3).
@@ -87,7 +103,7 @@ pub(super) fn refresh(world: &Arc<World>, request: &CacheRequest, found: &Found)
         CacheRequest { purpose: Purpose::Refresh, interim: None, hedge_id: None, ..plain };
     if let Ok(Collapsed::Lead(lead)) = join(world, &request, found, &Attempt::default(), None) {
         let resources = Resources { share, ..Resources::default() };
-        object::start(world, Box::new(request), lead, found, None, resources);
+        start(world, Box::new(request), lead, found, None, resources);
     }
 }
 

@@ -20,7 +20,7 @@ use crate::buffer::{Brings, Sharing};
 use crate::cache::keep;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
-use crate::fill::{Resources, object, sample};
+use crate::fill::{Resources, sample};
 use crate::limits::comparisons::{self, BACKGROUND_WAIT, ComparisonPermit, VIEWER_WAIT};
 use crate::world::World;
 use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject};
@@ -184,8 +184,8 @@ impl Job {
         let lead = collapse::wanted(world, request, &found).lead_alone(world);
         let own = Box::new(request.clone());
         let reader =
-            object::start(world, own, lead, &found, Some(expected.clone()), Resources::default());
-        let fill_head = reader.fill_head().await.ok()?;
+            collapse::start(world, own, lead, &found, Some(expected.clone()), Resources::default());
+        let fill_head = reader.head().await.ok()??;
         match fill_head.head.status.as_u16() {
             // Without a sample, nothing says that the viewer's own request would fare better.
             400 | 404 | 410 | 416 if expected.is_refresh() => drop(permit),

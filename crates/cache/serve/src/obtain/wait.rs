@@ -15,13 +15,13 @@ use ports::entry;
 use wire::exchange::{AcceptStale, Failure};
 
 use super::attempt::RetryReason;
-use super::{Context, Step};
+use super::{Context, Step, collapse};
 use crate::buffer::reader::Reader;
 use crate::buffer::{Absent, Brings, FillHead, Sharing};
 use crate::cache::gate::{Arrival, Judge};
 use crate::cache_request::CacheRequest;
+use crate::fill::Resources;
 use crate::fill::collapse::Lead;
-use crate::fill::{Resources, object};
 use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::{Form, Representation, Sliced};
@@ -38,9 +38,10 @@ impl Context<'_> {
         }
         let skips_search = self.attempt.moves >= MOVES_MAX;
         let resources = Resources { share, skips_search, memory: None, log: self.fill_log() };
-        let reader = object::start(self.world, request, lead, &self.found, None, resources);
-        match reader.fill_head().await {
-            Ok(fill_head) => self.admit(reader, fill_head, None).await,
+        let reader = collapse::start(self.world, request, lead, &self.found, None, resources);
+        match reader.head().await {
+            Ok(Some(fill_head)) => self.admit(reader, fill_head, None).await,
+            Ok(None) => Step::Retry(RetryReason::Moved),
             Err(absent) => Step::Retry(absent.into()),
         }
     }
@@ -54,9 +55,10 @@ impl Context<'_> {
         }
         self.attempt.has_joined = may_read;
         self.account.collapsed = may_read;
-        let mut fill_head = match reader.fill_head().await {
+        let mut fill_head = match reader.head().await {
             _ if !may_read => return Step::Retry(RetryReason::CacheChanged),
-            Ok(fill_head) => fill_head,
+            Ok(Some(fill_head)) => fill_head,
+            Ok(None) => return Step::Retry(RetryReason::Moved),
             Err(absent) => return Step::Retry(absent.into()),
         };
         let request = &*self.request;
@@ -94,7 +96,7 @@ impl Context<'_> {
         }
         let waited = world.host.now().since(request.arrived_at);
         let timeout = request.behavior().cache_policy.collapse_timeout().saturating_sub(waited);
-        match within(&*world.host, timeout, reader.fill_head().boxed()).await {
+        match within(&*world.host, timeout, reader.head().boxed()).await {
             Either::Left(Err(Absent::Failed(Failure::TimedOut))) | Either::Right(_) => false,
             Either::Left(_) => true,
         }

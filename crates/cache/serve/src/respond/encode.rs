@@ -17,7 +17,7 @@ use crate::buffer::Provenance;
 use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
 use crate::derived::COMPRESSED;
-use crate::fill::Computed;
+use crate::fill::sources::Computed;
 use crate::race::yield_now;
 use crate::representation::Representation;
 use crate::slice::assemble;

@@ -5,8 +5,8 @@ use http::{HeaderMap, Method, StatusCode};
 use model::behavior::FixedResponse;
 use ports::{Account, Body};
 
+use crate::cache_status;
 use crate::message::Response;
-use crate::respond::cache_status;
 use crate::world::World;
 
 /// The response to a viewer.

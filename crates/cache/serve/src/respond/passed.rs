@@ -9,8 +9,8 @@ use wire::exchange::{Answer, AnswerHead, Privacy};
 
 use crate::cache_request::CacheRequest;
 use crate::message::Response;
-use crate::origin::UpstreamResponse;
 use crate::respond::{self, cache_status, encode};
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
 /// The response to a viewer.

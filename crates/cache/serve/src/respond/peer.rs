@@ -9,9 +9,9 @@ use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
 use crate::cache_request::CacheRequest;
+use crate::cache_status;
 use crate::legacy;
 use crate::representation::{Form, Representation};
-use crate::respond::cache_status;
 use crate::slice::{self, assemble};
 use crate::world::World;
 
@@ -56,22 +56,6 @@ pub(crate) fn to_peer(
     (Answer::Response(said), body)
 }
 
-/// The same without conditions, and with all slices of a large object.
-pub(crate) fn whole_to_peer(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    mut representation: Representation,
-    account: &Account,
-) -> (AnswerHead, Body) {
-    let mut said = head(world, request, &mut representation, account);
-    let Form::Sliced(sliced) = representation.form else {
-        return (said, representation.into_body(world));
-    };
-    said.as_of = sliced.as_of(world, request);
-    let range = caching::Part::whole(sliced.manifest.length()).range;
-    (said, assemble::for_peer(world, request, sliced, range))
-}
-
 fn head(
     world: &World,
     request: &CacheRequest,
@@ -84,14 +68,8 @@ fn head(
     let privacy = if request.mode == Mode::Legacy {
         legacy::make_vary_explicit(request, &mut headers);
         Privacy::Unknown
-    } else if representation.permit.is_private() {
-        Privacy::Private
-    } else if !representation.is_shared() {
-        Privacy::Unshared
-    } else if representation.is_stale() {
-        Privacy::Stale
     } else {
-        Privacy::Shared
+        representation.privacy()
     };
     let head = representation.head();
     AnswerHead {

@@ -21,7 +21,7 @@ use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
 use crate::lend;
 use crate::representation::{Form, Opened, Representation, Sliced};
-use crate::slice;
+use crate::slice::open::SliceRequest;
 use crate::world::World;
 
 /// The part of the body that `cut` selects, and the permission to send it.
@@ -185,7 +185,7 @@ impl Assembly {
         {
             return Err(Absent::Overtaken);
         }
-        slice::open(world, request, (manifest, download.as_ref()), number, None).await
+        SliceRequest::new(world, request, manifest, number).open(download.as_ref(), None).await
     }
 
     fn fetch_ahead(&mut self, number: u64) {
@@ -194,7 +194,7 @@ impl Assembly {
         for next in
             (number + 1..=self.horizon.min(number + self.ahead)).filter(|it| !is_downloaded(it))
         {
-            slice::fetch_ahead(&self.world, &self.request, &self.object.manifest, next);
+            SliceRequest::fetch_ahead(&self.world, &self.request, &self.object.manifest, next);
         }
         self.ahead = (self.ahead * 2).min(SLICES_AHEAD_MAX);
     }
@@ -203,8 +203,6 @@ impl Assembly {
 fn broken(absent: Absent) -> BodyError {
     BodyError::Broken(String::from(match absent {
         Absent::OtherVersion => "the object was replaced by another version",
-        Absent::Failed(_) | Absent::Overtaken | Absent::Moved => {
-            "a slice of the object cannot be had"
-        }
+        Absent::Failed(_) | Absent::Overtaken => "a slice of the object cannot be had",
     }))
 }

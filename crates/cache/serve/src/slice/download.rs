@@ -12,7 +12,8 @@ use crate::buffer::download::{Download, DownloadPart};
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fill::collapse::Wanted;
-use crate::fill::{self, Resources, Sources, Target};
+use crate::fill::sources::{FillSource, Sources};
+use crate::fill::{self, Resources, Target};
 use crate::manifest::Manifest;
 use crate::representation::Opened;
 use crate::route::Route;
@@ -66,7 +67,7 @@ impl Download {
         drop(progress);
         for (lead, part) in new {
             let target = Target::Slice(manifest.clone(), part.number);
-            let sources = Sources::Download(part);
+            let sources = Sources::local(FillSource::Download(part));
             let request = Box::new(request.clone());
             fill::start(world, request, lead, target, sources, Resources::default());
         }

@@ -45,7 +45,7 @@ pub(crate) async fn serve(
 }
 
 /// Opens a slice from memory or from the disk. The gate has judged it with its head.
-pub(super) async fn open(world: &World, manifest: &Manifest, number: u64) -> Option<Opened> {
+async fn open(world: &World, manifest: &Manifest, number: u64) -> Option<Opened> {
     let key = manifest.slice_key(number);
     for _ in 0..SLICE_ATTEMPTS_MAX {
         match world.store.find(&key) {

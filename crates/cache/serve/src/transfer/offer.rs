@@ -12,7 +12,7 @@ use ports::{DerivedKind, Entry, Page};
 use wire::transfer::{Cursor, Filter, HandOver, HandedOver, Offer, Pass, Request, Response};
 
 use super::targets::{COPIES, holders, origin_of, successors};
-use super::{Timeouts, before, get, is_intact, is_keepable, may_mean_missing, passes, stored};
+use super::{Timeouts, before, get, is_intact, may_mean_missing, passes, stored};
 use crate::cache::keep;
 use crate::world::World;
 
@@ -185,7 +185,7 @@ fn needs_two_copies(world: &World, entry: &Entry) -> bool {
     let state = world.ledger.state();
     let site = entry.distribution().and_then(|name| state.distribution(name));
     site.is_some_and(|site| site.versioned_files.is_on())
-        && (matches!(entry, Entry::Varies(_)) || is_keepable(entry))
+        && (matches!(entry, Entry::Varies(_)) || entry.is_keepable())
 }
 
 fn offer(world: &World, key: CacheKey, entry: &Entry, needs_room: bool) -> Request {
@@ -209,7 +209,7 @@ pub(super) async fn accept(world: &World, from: &NodeName, offer: Offer) -> Resp
         match (is_intact(world, own), offer.is_keepable) {
             (true, true) => is_newer || is_same,
             (true, false) => true,
-            (false, true) => is_newer && !is_keepable(own) && !may_mean_missing(own),
+            (false, true) => is_newer && !own.is_keepable() && !may_mean_missing(own),
             (false, false) => is_newer || is_same && passes(world, own, Filter::Fresh),
         }
     };

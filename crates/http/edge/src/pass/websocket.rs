@@ -14,8 +14,8 @@ use model::{DistributionName, Moment, Party};
 use ports::account::{Source, Verdict};
 use ports::{Account, Body, OriginAnswer};
 use serve::origin::{self, Outgoing};
-use serve::respond::{self, cache_status};
 use serve::{Delivery, Refusal, Response, Share, Shares, Traffic};
+use serve::{cache_status, respond};
 use wire::exchange::Failure;
 
 use crate::Edge;

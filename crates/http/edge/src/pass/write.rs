@@ -14,8 +14,8 @@ use ports::account::{Source, Verdict};
 use ports::{Account, Body};
 use serve::origin::{self, Outgoing};
 use serve::post::Posted;
-use serve::respond::{self, cache_status};
 use serve::{Refusal, Response, World};
+use serve::{cache_status, respond};
 use wire::exchange::Failure;
 
 use super::change::{self, Changed};

@@ -61,7 +61,6 @@ pub(crate) fn sandbox(
         journal: Arc::new(Nowhere),
         encoders: None,
         image_processor: None,
-        ask_image: serve::image::answer,
         fills: Fills::new(0),
         health: Default::default(),
         limiter: Default::default(),

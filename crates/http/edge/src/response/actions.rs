@@ -11,7 +11,7 @@ use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
 use ports::Account;
 use ports::account::{Source, Verdict};
-use serve::{Response, World, respond};
+use serve::{Refusal, Response, World};
 
 use super::{Exchange, error_page};
 use crate::decision::Handler;
@@ -24,7 +24,7 @@ const ALT_SVC: Common = Common::named("alt-svc");
 /// got them and has decided.
 pub(super) fn redirect(cx: &mut Exchange, response: &mut Response) {
     if REDIRECT_STATUSES.contains(&response.status.as_u16())
-        && cx.handler == Handler::Cache
+        && matches!(cx.handler, Handler::Cache | Handler::ImageFallback)
         && let Some(Snapshot { resolved: url, .. }) = &cx.progress.snapshot
         && let Some(location) = response.headers.unpacked().get_mut(LOCATION)
         && let Some(longer) =
@@ -39,11 +39,11 @@ pub(super) fn error_page<'a>(
     request: &'a mut Snapshot,
     mut error: Response,
     account: &'a mut Account,
-) -> BoxFuture<'a, Response> {
+) -> BoxFuture<'a, Result<Response, Refusal>> {
     Box::pin(async move {
-        let Some((path, status)) = request.page.as_deref() else { return error };
+        let Some((path, status)) = request.page.as_deref() else { return Ok(error) };
         let page = ErrorPage { path, status: *status };
-        error_page::load(edge, request, page, &mut error, account).await.unwrap_or(error)
+        Ok(error_page::load(edge, request, page, &mut error, account).await.unwrap_or(error))
     })
 }
 
@@ -56,9 +56,9 @@ pub(super) fn esi<'a>(
     request: &'a mut Snapshot,
     template: Response,
     account: &'a mut Account,
-) -> BoxFuture<'a, Response> {
+) -> BoxFuture<'a, Result<Response, Refusal>> {
     Box::pin(async move {
-        let Some(original) = request.original.take() else { return template };
+        let Some(original) = request.original.take() else { return Ok(template) };
         account.explain(|| "assembles the page from its template".into());
         let context = esi::Context {
             resolved: request.resolved.clone(),
@@ -68,8 +68,7 @@ pub(super) fn esi<'a>(
             headers: original.headers,
             handshake: original.handshake,
         };
-        let page = context.assemble(edge, template, account).await;
-        page.unwrap_or_else(|refusal| respond::refuse(&edge.world, &refusal, account))
+        context.assemble(edge, template, account).await
     })
 }
 
@@ -119,22 +118,23 @@ pub(super) fn function<'a>(
     request: &'a mut Snapshot,
     response: Response,
     account: &'a mut Account,
-) -> BoxFuture<'a, Response> {
+) -> BoxFuture<'a, Result<Response, Refusal>> {
     Box::pin(async move {
-        let Some(function) = request.function.take() else { return response };
+        let Some(function) = request.function.take() else { return Ok(response) };
         function.on_response(edge, response, account).await
     })
 }
 
 pub(super) fn image_type(cx: &mut Exchange, response: &mut Response) {
-    if let Some(plan) = cx.progress.image {
-        plan.check_type(&cx.edge.world, response, &mut cx.account);
+    if let Some(Err(refusal)) = cx.progress.image.map(|plan| plan.check_type(response)) {
+        *response = cx.refuse(refusal);
     }
 }
 
 /// Lets the viewer quote a 5xx, or a refusal of this edge.
 pub(super) fn request_id(cx: &mut Exchange, response: &mut Response) {
-    let is_own = || cx.handler == Handler::Edge || cx.account.fault.is_some();
+    let is_own =
+        || cx.handler == Handler::Edge || cx.refusal.as_ref().is_some_and(Refusal::is_error);
     if (response.status.is_server_error() || response.status.is_client_error() && is_own())
         && let Some(id) = cx.edge.world.request_id(&mut cx.account)
     {
@@ -150,7 +150,7 @@ pub(super) fn rules(cx: &mut Exchange, response: &mut Response) {
 
 pub(super) fn image(cx: &mut Exchange, response: &mut Response) {
     if let Some(plan) = cx.progress.image {
-        plan.set_headers(response, &cx.account);
+        plan.set_headers(response, cx.handler, &cx.account);
     }
 }
 
@@ -161,10 +161,13 @@ pub(super) fn cloudfront(cx: &mut Exchange, response: &mut Response) {
 }
 
 /// Tells the account, rollouts, rehearsals and the access log what is sent.
-pub(super) fn logs(Exchange { edge, account, .. }: &mut Exchange, response: &mut Response) {
+pub(super) fn logs(
+    Exchange { edge, account, refusal, .. }: &mut Exchange,
+    response: &mut Response,
+) {
     account.answered(edge.world.host.now(), response.status);
     if account.staging.is_some() || account.observation.is_some() {
-        rollout::count(edge, response, account);
+        rollout::count(edge, response, refusal.as_ref(), account);
         rehearsal::observe::passed(response, account);
     }
     access_log::finish(account, response.status, &response.headers);

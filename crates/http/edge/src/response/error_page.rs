@@ -9,7 +9,7 @@ use policy::ErrorPage;
 use ports::Account;
 use ports::resolved::Resolved;
 use serve::Response;
-use serve::respond::cache_status::{CACHE_STATUS, X_CACHE};
+use serve::cache_status::{CACHE_STATUS, X_CACHE};
 
 use crate::decision::Decision;
 use crate::execute::execute;

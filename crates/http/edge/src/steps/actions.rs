@@ -12,7 +12,7 @@ use policy::Unencryptable;
 use policy::cors::is_allowed_preflight;
 use policy::readings::usual_spellings;
 use ports::{Body, authenticates_connection};
-use serve::respond::cache_status;
+use serve::cache_status;
 use serve::{Consistency, Refusal, Response, respond, trace, viewer};
 
 use super::{Context, Flow, image_guards};

@@ -6,6 +6,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use crate::versioned::lacks_file;
 use flow::pool::{self, Affinity, Member};
 use flow::{Admission, Choice, Fault, choose};
 use futures_util::FutureExt;
@@ -17,8 +18,8 @@ use model::limits::origins::POOL_ATTEMPTS_MAX;
 use model::limits::versioned::POOL_SEARCH_MAX;
 use model::origin::Balance;
 use model::{CacheKey, Origin, OriginGroup, Party};
+use policy::Behalf;
 use policy::pool::COOKIE_PROTOCOL;
-use policy::{Behalf, versioned};
 use ports::resolved::Resolved;
 use ports::{OriginAnswer, OriginError};
 
@@ -80,7 +81,7 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
                 (origin, answered) =
                     read(line, group, (origin, admission), &members, outgoing).await;
                 if !is_private
-                    && answered.as_ref().is_ok_and(|it| lacks_file(line, origin, it))
+                    && answered.as_ref().is_ok_and(|it| lacks_file(line.resolved, origin, it))
                     && let Some(copy) = again.again()
                     && let Some((other, answer)) =
                         Box::pin(find_file(line, &mut members, copy, &mut answered)).await
@@ -165,18 +166,6 @@ async fn read<'a>(
     }
 }
 
-/// Whether `answer` says that `origin` lacks a versioned file.
-fn lacks_file(line: &Line<'_>, origin: &Origin, answer: &OriginAnswer) -> bool {
-    let Resolved { distribution, stored_url, .. } = line.resolved;
-    let files = &distribution.versioned_files;
-    files.is_on()
-        && versioned::is_missing(answer.status, &answer.headers, Some(origin))
-        && match answer.status.is_success() {
-            true => versioned::is_fallback_page(files, &stored_url.path, &answer.headers),
-            false => versioned::may_be_versioned(files, &stored_url.path),
-        }
-}
-
 /// Asks the other active members for the file that the `first` answer lacks: in a rolling deploy,
 /// they may have another release. Returns the file, or a 410.
 async fn find_file<'a>(
@@ -202,7 +191,7 @@ async fn find_file<'a>(
         let request = line.once(origin, outgoing.again()?).boxed();
         if let Either::Left(Ok(answer)) = within(&*line.world.host, SEARCH_TIMEOUT, request).await
             && matches!(answer.status.as_u16(), 200 | 206 | 304 | 410)
-            && !lacks_file(line, origin, &answer)
+            && !lacks_file(line.resolved, origin, &answer)
         {
             return Some((origin, answer));
         }

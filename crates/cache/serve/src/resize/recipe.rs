@@ -18,7 +18,7 @@ use ports::{Body, Chunk, DerivedKind};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::derived::input::{self, Encoded};
 use crate::derived::{self, IMAGE};
-use crate::fill::Computed;
+use crate::fill::sources::Computed;
 use crate::lend;
 use crate::lineage::Lineage;
 use crate::quota::QuotaPermit;
