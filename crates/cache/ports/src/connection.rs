@@ -42,7 +42,6 @@ pub trait ViewerChain: fmt::Debug + Send + Sync {
 
 /// Why a viewer's certificate is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "each has its message")]
 pub enum CertificateError {
     #[error("this needs a client certificate, over HTTPS")]
     Missing,

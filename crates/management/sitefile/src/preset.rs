@@ -21,7 +21,6 @@ const COMMON: &str = include_str!("preset/common.toml");
 /// An application whose settings are built in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
-#[expect(missing_docs, reason = "clap would show the comments as help, and the names say it all")]
 pub enum Preset {
     Wordpress,
     Drupal,

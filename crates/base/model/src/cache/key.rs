@@ -46,7 +46,6 @@ impl Hash for CacheKey {
 
 /// What a part of a key contains. The numbers are hashed into every key, so they are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each is what it says")]
 pub enum Place {
     Distribution = 1,
     Host = 2,

@@ -30,7 +30,6 @@ pub enum Fit {
 
 /// A format that is read and written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each is what it says")]
 pub enum Format {
     Jpeg,
     Png,

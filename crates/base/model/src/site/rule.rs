@@ -128,7 +128,6 @@ pub enum Mode {
 
 /// The action of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each is a key of `Rule`")]
 pub enum Action<'a> {
     Allow,
     Block,

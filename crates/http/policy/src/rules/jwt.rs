@@ -54,7 +54,6 @@ impl Token {
 
 /// Why a request is not authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
 pub enum JwtError {
     #[error("this needs a token")]
     Missing,

@@ -16,7 +16,6 @@ use crate::rule::Rule;
 
 /// The struct that a key belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each is named like its struct")]
 pub enum Table {
     Site,
     Behavior,

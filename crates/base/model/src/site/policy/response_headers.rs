@@ -188,7 +188,6 @@ pub struct Referrer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "kebab-case")]
-#[expect(missing_docs, reason = "the standard's own words")]
 pub enum ReferrerPolicy {
     NoReferrer,
     NoReferrerWhenDowngrade,

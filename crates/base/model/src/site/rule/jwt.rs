@@ -87,7 +87,6 @@ pub struct Jwk(pub BTreeMap<String, String>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "UPPERCASE")]
-#[expect(missing_docs, reason = "they have the names of the standard")]
 pub enum JwtAlgorithm {
     Hs256,
     Hs384,

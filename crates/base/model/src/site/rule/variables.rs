@@ -23,7 +23,6 @@ pub enum Variable {
 
 /// The values for one request. All are printable ASCII without spaces, commas and quotes.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "each is a `Variable`")]
 pub struct Variables {
     pub address: IpAddr,
     pub host: Host,
