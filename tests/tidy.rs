@@ -1,4 +1,4 @@
-//! Rules for the repository that rustfmt and clippy cannot check: layers, links and file sizes.
+//! Rules for the repository that rustfmt and clippy cannot check: layers, links, file sizes and words.
 //!
 //! A failure lists all violations of its rule, as `path:line: problem`.
 
@@ -11,4 +11,5 @@ mod manifests;
 mod report;
 mod sizes;
 mod tree;
+mod words;
 mod workspace;

@@ -56,6 +56,10 @@ pub trait Host: Send + Sync {
     }
     /// Runs `task` to its end, even if nobody waits for it.
     fn spawn(&self, task: BoxFuture<'static, ()>);
+    /// Whether this thread is busy with hits, which a new task lets go first.
+    fn is_serving_hits(&self) -> bool {
+        false
+    }
     /// Runs `job`, which only computes and for which no viewer waits, within a budget of CPU time.
     fn compute(&self, job: Box<dyn FnOnce() + Send>) {
         job();

@@ -1,6 +1,6 @@
 //! The buffer of a fill: a response that is arriving, read by all requests that wait for it.
 //!
-//! The writer runs on its own and outlives the viewer who started it. While a body may still be
+//! The writer outlives the viewer who started it. While a body may still be
 //! stored, all of it is collected, and late readers start at the first byte. Once it is stored,
 //! readers continue with the stored copy. If it will not be stored (too large, uncacheable), the
 //! fill only holds a bounded window: no more readers can join, and the writer waits for the slowest
@@ -8,6 +8,7 @@
 
 pub(crate) mod blocks;
 mod content;
+mod driver;
 mod passing;
 pub(crate) mod reader;
 pub(crate) mod writer;
@@ -37,17 +38,14 @@ use crate::manifest::Manifest;
 /// What is known of a response once its head has arrived.
 #[derive(Clone, Debug)]
 pub(crate) struct FillHead {
-    /// Status, header fields and provenance.
     pub(crate) head: Head,
     /// The tags that the origin gave it.
     pub(crate) tags: Tags,
     /// Which caches the request to the origin bypassed, if this node sent it.
     pub(crate) bypass: CacheBypass,
-    /// The size of the body in bytes, if known.
     pub(crate) body_bytes: Option<u64>,
     /// The `Cache-Status` members of the tiers above.
     pub(crate) trail: String,
-    /// Where it came from.
     pub(crate) source: Source,
     /// Who else may read it.
     pub(crate) sharing: Sharing,
@@ -96,7 +94,6 @@ impl FillHead {
 /// Which part of the body a fill contains.
 #[derive(Clone, Debug)]
 pub(crate) enum Brings {
-    /// All of it.
     Whole,
     /// None: it is a large object with this manifest. Its slices may be arriving.
     Slices(Manifest, Option<Arc<Download>>),
@@ -127,7 +124,6 @@ enum Stage {
 /// Why there is no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Absent {
-    /// The fetch failed.
     Failed(Failure),
     /// A purge covered the copy that it was based on: start over.
     Overtaken,
@@ -188,12 +184,11 @@ impl Inner {
     }
 }
 
-/// A response that is arriving.
+/// The head and the body of a fill, as far as they have arrived.
 #[derive(Debug)]
 pub(crate) struct FillBuffer {
     /// What is known of its content before the head arrives.
     pub(crate) started: Provenance,
-    /// When it began.
     pub(crate) began_at: Moment,
     /// Which caches it bypasses.
     pub(crate) bypass: CacheBypass,
@@ -201,6 +196,7 @@ pub(crate) struct FillBuffer {
     pub(crate) request_headers: RequestHeaders,
     /// Set before the head is published, if that has a 5xx.
     pub(crate) server_error: OnceLock<Arc<ServerError>>,
+    pub(crate) driver: driver::Driver,
     inner: Mutex<Inner>,
 }
 
@@ -229,7 +225,6 @@ impl FillBuffer {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What is known of its content.
     pub(crate) fn provenance(&self) -> Provenance {
         match &self.lock().stage {
             Stage::Waiting | Stage::Moved | Stage::Absent(_) => self.started.clone(),
@@ -239,7 +234,6 @@ impl FillBuffer {
         }
     }
 
-    /// The number of requests that read it.
     pub(crate) fn readers(&self) -> usize {
         self.lock().readers.len()
     }

@@ -39,7 +39,6 @@ pub struct CacheRequest {
     pub hedge_id: Option<u64>,
     /// The tier in which this node is asked.
     pub tier: Tier,
-    /// What the response is for.
     pub purpose: Purpose,
     /// The node that has sent it, if that is another one.
     pub peer: Option<NodeName>,
@@ -64,7 +63,6 @@ pub struct CacheRequest {
     /// viewer's own edge starts over. So a viewer waits for two fetches at most, whatever the
     /// number of tiers.
     pub settles_for: Option<LogPosition>,
-    /// When the request arrived.
     pub arrived_at: Moment,
     /// How this node knows that it has missed no purge.
     pub consistency: Consistency,
@@ -231,12 +229,10 @@ impl CacheRequest {
         self.method == Method::GET && self.purpose != Purpose::Comparison
     }
 
-    /// The name of its distribution.
     pub(crate) fn site(&self) -> &DistributionName {
         &self.resolved.distribution.name
     }
 
-    /// The cache behavior that applies.
     pub fn behavior(&self) -> &CacheBehavior {
         self.resolved.behavior()
     }

@@ -1,7 +1,7 @@
 //! The driver of all fills. It gets a [`Target`] from its [`Sources`], passes it to the readers,
 //! and stores it. [`crate::states`] has the order.
 //!
-//! Each fill runs on its own, so it continues when the request that started it is cancelled.
+//! A fill continues when the request that started it is cancelled (`buffer/driver.rs`).
 //! Content is checked against purges before it is stored, and again at every look-up. So a response
 //! that raced a purge is never served from the cache.
 
@@ -78,6 +78,8 @@ pub(crate) struct Resources {
     pub(crate) log: Option<StateLog>,
     /// Whether it has had enough from previous owners.
     pub(crate) skips_search: bool,
+    /// Whether it waits for the head at once, and so can run the fill itself.
+    pub(crate) is_waiting: bool,
 }
 
 /// Runs the fill of `lead`, and returns the leader's reader.
@@ -90,6 +92,7 @@ pub(crate) fn start(
     mut resources: Resources,
 ) -> Reader {
     let Lead { writer, reader, listing } = lead;
+    let runs_inline = resources.is_waiting && !world.host.is_serving_hits();
     let own = world.clone();
     let task = async move {
         let mut task = FillTask {
@@ -106,7 +109,11 @@ pub(crate) fn start(
         };
         task.run().await;
     };
-    world.host.spawn(task.boxed());
+    if runs_inline {
+        reader.fill().driver.set(world.host.clone(), task.boxed());
+    } else {
+        world.host.spawn(task.boxed());
+    }
     reader
 }
 

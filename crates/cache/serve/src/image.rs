@@ -18,10 +18,10 @@ use crate::buffer::reader::discard;
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
 use crate::derived::input;
+use crate::failure::CacheError;
 use crate::message::Response;
 use crate::obtain::{self, Probe, obtain};
 use crate::race::within;
-use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::world::World;
 use crate::{resize, respond};
@@ -51,25 +51,25 @@ pub async fn fetch(
     original: &CacheRequest,
     transform: Transform,
     account: &mut Account,
-) -> Result<Response, Refusal> {
+) -> Result<Response, CacheError> {
     let request = original.clone().with_image(Some(transform));
     let marks = &world.fills.marks.missing_images;
     let mark = (request.key, world.ledger.state().applied());
     if let Some(failure) = marks.get(mark, world.host.now()) {
-        return Err(Refusal::Failed(Failure::Image(failure)));
+        return Err(CacheError::Failed(Failure::Image(failure)));
     }
     if transform.is_optional() && !has_copy(world, &request).await {
-        return Err(Refusal::Failed(Failure::Image(ImageFailure::Unchanged)));
+        return Err(CacheError::Failed(Failure::Image(ImageFailure::Unchanged)));
     }
     let found = obtain(world, &request, account).boxed();
     let found = match transform.is_optional() {
         false => found.await,
         true => match within(&*world.host, OPTIONAL_TIMEOUT, found).await {
             Either::Left(found) => found,
-            Either::Right(_) => Err(Refusal::Failed(Failure::Image(ImageFailure::Overload))),
+            Either::Right(_) => Err(CacheError::Failed(Failure::Image(ImageFailure::Overload))),
         },
     };
-    if let Err(Refusal::Failed(Failure::Image(failure))) = found {
+    if let Err(CacheError::Failed(Failure::Image(failure))) = found {
         marks.set(mark, failure, world.host.now(), RETRY_AFTER);
     }
     Ok(respond(world, &request, found?, account))
@@ -99,7 +99,9 @@ pub fn prefetch(
         let mut account = Account::open(own.host.now(), request.tier, Method::GET);
         match obtain(&own, &request, &mut account).await {
             Ok(found) => discard(found.into_body(&own).into_stream(), u64::MAX).await,
-            Err(Refusal::Failed(Failure::Image(failure))) if failure != ImageFailure::Overload => {
+            Err(CacheError::Failed(Failure::Image(failure)))
+                if failure != ImageFailure::Overload =>
+            {
                 own.fills.marks.derived.set(
                     request.key,
                     (),

@@ -10,7 +10,7 @@
 // Data, and the state of a node. None of them imports a step.
 mod states;
 mod quota;
-mod refusal;
+pub mod failure;
 mod race;
 mod miss_limits;
 mod offered;
@@ -68,7 +68,6 @@ pub use origin::shields::{shield_region, shields_before};
 pub use outliers::{Outliers, PeerMeter};
 pub use quota::{Quota, QuotaPermit};
 pub use race::within;
-pub use refusal::{ALLOWED, Refusal, RuleAnswer};
 pub use respond::guard::stop_old;
 pub use shares::{Share, Shares};
 pub use transfer::offer::hand_over;

@@ -17,8 +17,8 @@ use model::{CacheKey, DistributionName, NodeName, Secret, Tier};
 use ports::{Account, Mesh};
 use wire::limits::{Grant, LimitMessage};
 
+use crate::failure::CacheError;
 use crate::miss_limits::{Counting, MissLimits};
-use crate::refusal::{Refusal, RuleAnswer};
 use crate::world::World;
 
 /// Handles a message about limits from another node.
@@ -49,12 +49,16 @@ pub fn key(
 
 /// Refuses a request beyond its limit, and otherwise counts it, unless its status is to decide
 /// that.
-pub fn check(world: &Arc<World>, counting: Counting, account: &mut Account) -> Result<(), Refusal> {
+pub fn check(
+    world: &Arc<World>,
+    counting: Counting,
+    account: &mut Account,
+) -> Result<(), CacheError> {
     let Counting { index, is_enforced, key, limit, is_by_status } = counting;
     let Err(wait) = admit(world, key, (!is_by_status).then_some(limit)) else { return Ok(()) };
     account.note_refusal(index);
     match is_enforced {
-        true => Err(RuleAnswer::too_many("rate-limit", wait).into()),
+        true => Err(CacheError::RateLimit(wait)),
         false => Ok(()),
     }
 }
@@ -64,7 +68,7 @@ pub fn check_miss(
     world: &Arc<World>,
     limits: Option<&Arc<MissLimits>>,
     account: &mut Account,
-) -> Result<(), Refusal> {
+) -> Result<(), CacheError> {
     let unchecked = limits.filter(|it| !it.are_checked.swap(true, Ordering::Relaxed));
     unchecked.iter().flat_map(|it| &it.limits).try_for_each(|it| check(world, *it, account))
 }

@@ -24,11 +24,11 @@ use crate::buffer::Absent;
 use crate::buffer::reader::Reader;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheBypass, CacheRequest};
+use crate::failure::CacheError;
 use crate::fill::collapse::{Collapsed, Lead};
 use crate::fill::{share, uncacheable};
 use crate::limits;
 use crate::race::within;
-use crate::refusal::Refusal;
 use crate::representation::{Form, Representation};
 use crate::route::Route;
 use crate::shares::Share;
@@ -48,7 +48,7 @@ pub enum Unserved {
     /// No shared copy can answer the request, which selects this key, and it may pass.
     Pass(CacheKey),
     /// It is refused, or has failed.
-    Refused(Refusal),
+    Refused(CacheError),
 }
 
 /// The response for a `request` that may not pass, from the cache or while it arrives.
@@ -56,13 +56,13 @@ pub(crate) async fn obtain(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,
-) -> Result<Representation, Refusal> {
+) -> Result<Representation, CacheError> {
     if let Probe::Hit(representation) = probe(world, request, account) {
         return Ok(representation);
     }
     Box::pin(run(world, request, account)).await.map_err(|unserved| match unserved {
         Unserved::Pass(_) => unreachable!("the request may not pass"),
-        Unserved::Refused(refusal) => refusal,
+        Unserved::Refused(error) => error,
     })
 }
 
@@ -150,7 +150,7 @@ pub(crate) async fn run(
             Step::Retry(reason) => cx.enter(State::Retry).retry(reason),
             Step::Serve(representation) => return cx.end(State::Serve, Ok(representation)),
             Step::Pass => return cx.end(State::Pass, Err(Unserved::Pass(key()))),
-            Step::Fail(refusal) => return cx.end(State::Fail, Err(Unserved::Refused(refusal))),
+            Step::Fail(error) => return cx.end(State::Fail, Err(Unserved::Refused(error))),
         };
     }
 }
@@ -167,7 +167,7 @@ enum Step {
     Retry(RetryReason),
     Serve(Representation),
     Pass,
-    Fail(Refusal),
+    Fail(CacheError),
 }
 
 impl Step {
@@ -231,7 +231,7 @@ impl Context<'_> {
             {
                 Verdict::Stale
             }
-            Plan::Refuse => return Step::Fail(Refusal::OnlyIfCached),
+            Plan::Refuse => return Step::Fail(CacheError::OnlyIfCached),
             Plan::ServeStale(why) | Plan::Revalidate(why) | Plan::Fetch(why) => {
                 self.account.verdict = Verdict::Forwarded(found.why(why));
                 return Step::Miss;
@@ -260,11 +260,11 @@ impl Context<'_> {
         Step::Lookup
     }
 
-    async fn miss(&mut self) -> Result<Step, Refusal> {
+    async fn miss(&mut self) -> Result<Step, CacheError> {
         let Context { world, request, found, account, attempt, .. } = self;
         // A stale manifest is revalidated if that saves fetching the slice again.
         if request.mode == Mode::Cached && !slice::is_available(world, request, found) {
-            return Err(Refusal::OnlyIfCached);
+            return Err(CacheError::OnlyIfCached);
         }
         limits::check_miss(world, request.miss_limits.as_ref(), account)?;
         let is_uncacheable = uncacheable::is_known(world, request, found.key);
@@ -309,7 +309,7 @@ impl Context<'_> {
                 Err(Absent::OtherVersion | Absent::Overtaken) => {
                     return Step::Retry(RetryReason::OtherVersion);
                 }
-                Err(Absent::Failed(failure)) => return Step::Fail(Refusal::Failed(failure)),
+                Err(Absent::Failed(failure)) => return Step::Fail(CacheError::Failed(failure)),
             }
         }
         if !response.is_cached() && self.account.verdict == Verdict::Hit {
@@ -329,7 +329,7 @@ impl Context<'_> {
             Recovery::AcceptNext => self.request = Cow::Owned(self.request.settled()),
             Recovery::BypassCaches => self.request.to_mut().bypass = CacheBypass::All,
             Recovery::Pass => return Step::Pass,
-            Recovery::Fail(refusal) => return Step::Fail(refusal),
+            Recovery::Fail(error) => return Step::Fail(error),
         }
         self.account.collapsed = false;
         self.found = lookup::find(self.world, &self.request);

@@ -15,9 +15,9 @@ use ports::OriginError;
 use wire::exchange::{Failure, Mode};
 
 use crate::cache_request::CacheRequest;
+use crate::failure::CacheError;
 use crate::fill::ask;
 use crate::origin::{self, Outgoing, shields};
-use crate::refusal::Refusal;
 use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
@@ -36,11 +36,11 @@ pub async fn for_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
     outgoing: Outgoing,
-) -> Result<Box<UpstreamResponse>, Refusal> {
+) -> Result<Box<UpstreamResponse>, CacheError> {
     let origin = request.resolved.distribution.origin_of(request.behavior());
-    let origin = origin.ok_or(Refusal::Failed(Failure::Misdirected))?;
+    let origin = origin.ok_or(CacheError::Failed(Failure::Misdirected))?;
     let share = take_share(world, request.site(), request.party, &request.headers).await?;
-    let mut answer = ask(world, request, origin, outgoing).await.map_err(Refusal::Failed)?;
+    let mut answer = ask(world, request, origin, outgoing).await.map_err(CacheError::Failed)?;
     answer.body = share.during(answer.body);
     Ok(answer)
 }
@@ -49,11 +49,11 @@ pub async fn for_viewer(
 pub(crate) async fn for_peer(
     world: &World,
     request: &CacheRequest,
-) -> Result<Box<UpstreamResponse>, Refusal> {
+) -> Result<Box<UpstreamResponse>, CacheError> {
     let sent = (world.ledger.state().applied(), world.host.now());
     match origin::send(world, &request.resolved, outgoing(request)).await {
         Ok(answer) => Ok(origin::answered(world, request, answer, sent)),
-        Err(error) => Err(Refusal::Failed(origin::failure_for(request, error))),
+        Err(error) => Err(CacheError::Failed(origin::failure_for(request, error))),
     }
 }
 

@@ -100,15 +100,14 @@ async fn find_answer(
         Ok(answered) => answered,
         // That a slice is not cached or an image stays as it is, is no error. The node that asked
         // accounts for it.
-        Err(refusal)
-            if request.mode == Mode::Cached || matches!(refusal.failure(), Failure::Image(_)) =>
+        Err(error)
+            if request.mode == Mode::Cached || matches!(error.failure(), Failure::Image(_)) =>
         {
-            return (Answer::Failed(refusal.failure()), Body::Empty);
+            return (Answer::Failed(error.failure()), Body::Empty);
         }
-        Err(refusal) => {
-            refusal.record(&mut account);
-            account.status = refusal.status();
-            (Answer::Failed(refusal.failure()), Body::Empty)
+        Err(error) => {
+            error.record(&mut account);
+            (Answer::Failed(error.failure()), Body::Empty)
         }
     };
     account.answered(world.host.now(), account.status);

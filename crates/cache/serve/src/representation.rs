@@ -78,7 +78,6 @@ impl Representation {
         Representation { form, permit }
     }
 
-    /// Status, header fields and provenance.
     pub fn head(&self) -> &Head {
         match &self.form {
             Form::Stored(entry, head) => head.get_or_init(|| copy(entry).object.head.unpacked()),
@@ -104,7 +103,6 @@ impl Representation {
         }
     }
 
-    /// The size of the whole body in bytes, if known.
     pub fn body_bytes(&self) -> Option<u64> {
         match &self.form {
             Form::Stored(entry, ..) => Some(copy(entry).object.body_bytes),
@@ -229,7 +227,6 @@ impl Representation {
         self.permit.is_stale || self.fill_head().is_some_and(|fill_head| fill_head.is_stale)
     }
 
-    /// Whether its body consists of slices.
     pub(crate) fn is_sliced(&self) -> bool {
         matches!(&self.form, Form::Sliced(..))
     }
@@ -313,7 +310,6 @@ impl Sliced {
 /// A slice that can be read.
 #[derive(Debug)]
 pub(crate) enum Opened {
-    /// It is in the cache.
     Stored(Arc<Entry>),
     /// It is arriving, and reflects this log position.
     Coming(Reader, LogPosition),

@@ -10,13 +10,10 @@ use crate::cache_request::CacheBypass;
 
 /// A response that has begun to arrive.
 pub struct UpstreamResponse {
-    /// Status, header fields and provenance.
     pub head: Head,
-    /// The size of the body in bytes, if known.
     pub body_bytes: Option<u64>,
     /// The `Cache-Status` members of the tiers above.
     pub(crate) trail: String,
-    /// Where it came from.
     pub(crate) source: Source,
     /// Which caches the request to the origin bypassed, if this node sent it.
     pub(crate) bypass: CacheBypass,
@@ -26,6 +23,5 @@ pub struct UpstreamResponse {
     pub(crate) privacy: Privacy,
     /// For which requests it may be stored, if that was found for `head` as it is.
     pub(crate) storability: Option<Storability>,
-    /// The body.
     pub body: Body,
 }

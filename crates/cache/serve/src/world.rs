@@ -40,19 +40,16 @@ use crate::world::permit::{OriginClient, OriginPermit};
 /// Answers a node's question to itself.
 type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (Answer, Body)>;
 
-/// A node's identity, its ports, and the work in progress.
 pub struct World {
     /// This node's name, as in its certificate.
     pub name: NodeName,
     /// The region in which it started. It may have moved since: see `View::region_of`.
     pub region: Region,
-    /// The tiers it serves.
     pub tiers: Tiers,
     /// The port at which viewers reach this node with TLS, for redirects.
     pub https_port: u16,
     /// Clock and tasks.
     pub host: Arc<dyn Host>,
-    /// The cache.
     pub store: Arc<dyn Store>,
     /// The connections to other nodes.
     pub peers: Arc<dyn Peers>,
@@ -62,7 +59,7 @@ pub struct World {
     pub ask_self: AskSelf,
     /// The connections to origin servers.
     pub origins: OriginClient,
-    /// What this node thinks of each of them.
+    /// The health of each of them.
     pub health: HealthTable,
     /// Counts requests for rate limits and budgets.
     pub limiter: Limiter,
@@ -76,7 +73,7 @@ pub struct World {
     pub ledger: Arc<dyn Ledger>,
     /// Receives an account of every request.
     pub journal: Arc<dyn Journal>,
-    /// Fetches in progress.
+    /// The fills in progress, and what they share.
     pub fills: Fills,
     /// Responses that are being sent to viewers.
     pub flights: Flights,

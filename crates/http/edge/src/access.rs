@@ -11,9 +11,10 @@ use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
 use policy::Denied;
 use ports::Account;
-use serve::{Refusal, World, origin};
+use serve::{World, origin};
 
 use crate::Edge;
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 pub(crate) use signatures::Signatures;

@@ -20,12 +20,16 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::request::ViewerRequest;
 
-/// That of a response which is arriving.
-fn content_of(request: &CacheRequest, obtained: &mut Representation) -> Content {
-    labelled(request, obtained.head()).unwrap_or_else(|| {
-        let fields = told(request, obtained.head());
-        obtained.read_along().map_or(Content::Unknown, |it| Content::Read(fields, it))
-    })
+/// That of a response which is arriving. Without a strong `ETag`, it is only known if it `is_hashed`.
+fn content_of(request: &CacheRequest, obtained: &mut Representation, is_hashed: bool) -> Content {
+    match labelled(request, obtained.head()) {
+        Some(content) => content,
+        None if is_hashed => {
+            let fields = told(request, obtained.head());
+            obtained.read_along().map_or(Content::Unknown, |it| Content::Read(fields, it))
+        }
+        None => Content::Unknown,
+    }
 }
 
 fn labelled(request: &CacheRequest, head: &Head) -> Option<Content> {
@@ -86,7 +90,9 @@ pub(crate) fn complete(
         clue.age = obtained.head().age_at(world.host.now());
         // Those who only joined a fetch add nothing to what is known of the origin.
         if kept.is_none() && !account.collapsed {
-            clue.content = content_of(request, obtained);
+            // A private URL is worth hashing once it is requested again, which takes the pass path.
+            let is_private = clue.shelf_life.obstacle == Some(Obstacle::Private);
+            clue.content = content_of(request, obtained, !is_private);
         }
     }
     Some(Box::new(clue))

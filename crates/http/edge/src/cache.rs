@@ -5,11 +5,13 @@ use std::sync::Arc;
 use model::image::{ImageFailure, Transform};
 use ports::Account;
 use ports::account::Source;
+use serve::failure::CacheError;
 use serve::viewer::{self, Probe, Representation, Unserved};
-use serve::{CacheRequest, Refusal, Response, image};
+use serve::{CacheRequest, Response, image};
 use wire::exchange::Failure;
 
 use crate::decision::{Handler, Lookup, PassReason};
+use crate::refusal::Refusal;
 use crate::{Edge, advice, prefetch, rehearsal};
 
 /// What the cache has for a request.
@@ -57,10 +59,10 @@ pub(crate) async fn fetch(
     let mut image_failure = None;
     if let Some(transform) = lookup.image {
         match Box::pin(image::fetch(world, &lookup.request, transform, account)).await {
-            Err(Refusal::Failed(Failure::Image(failure))) => {
+            Err(CacheError::Failed(Failure::Image(failure))) => {
                 image_failure = Some((transform, failure))
             }
-            result => return result.map(Outcome::Response),
+            result => return Ok(Outcome::Response(result?)),
         }
     }
     // With credentials, it is not known yet whether segments may be shared.
@@ -82,10 +84,10 @@ pub(crate) async fn fetch(
             lookup.variant = key;
             Ok(Outcome::Pass(PassReason::NotShared.unless_as_sent(&lookup.request)))
         }
-        Err(Unserved::Refused(refusal)) => {
+        Err(Unserved::Refused(error)) => {
             let complete = |clue| advice::complete(clue, world, &lookup.request, account, None);
             account.clue = lookup.clue.take().and_then(complete);
-            Err(refusal)
+            Err(error.into())
         }
     }
 }

@@ -10,8 +10,9 @@ use policy::bypass;
 use policy::purge::Dialect;
 use ports::Account;
 use ports::account::Clue;
-use serve::{CacheRequest, Refusal, Response, World};
+use serve::{CacheRequest, Response, World};
 
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 use crate::{advice, headers, repeated};
 

@@ -8,9 +8,10 @@ use model::{Attributes, Authority, Distribution, Host, Path, Tier};
 use policy::TlsTerms;
 use ports::Account;
 use ports::resolved::Resolved;
-use serve::{Consistency, Refusal, Request, Response, World};
+use serve::{Consistency, Request, Response, World};
 use wire::exchange::internal::remove_internal;
 
+use crate::refusal::Refusal;
 use crate::request::{Io, Kind, SentUrl, ViewerRequest};
 use crate::{Edge, acme};
 

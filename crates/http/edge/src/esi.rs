@@ -26,9 +26,10 @@ use policy::esi::Source;
 use ports::resolved::Resolved;
 use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, Handshake, body};
 use serve::respond::encode;
-use serve::{Delivery, Headers, Parts, Refusal, Request, Response, World};
+use serve::{Delivery, Headers, Parts, Request, Response, World};
 
 use crate::Edge;
+use crate::refusal::Refusal;
 
 use page::{EsiError, Page};
 

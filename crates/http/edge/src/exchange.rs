@@ -10,11 +10,12 @@ use futures_util::future::{BoxFuture, Either};
 use http::header::{REFERER, USER_AGENT};
 use model::Tier;
 use ports::Account;
-use serve::{Refusal, Request, Response, World};
+use serve::{Request, Response, World};
 
 use crate::decision::{Decision, Handler};
 use crate::describe::{Described, describe};
 use crate::execute::{self, Execution};
+use crate::refusal::Refusal;
 use crate::request::{Kind, ViewerRequest};
 use crate::response::{self, Exchange};
 use crate::steps::{Context, Progress};

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use policy::purge::Dialect;
 use ports::Account;
-use serve::{Refusal, Response};
+use serve::Response;
 
 use crate::cache::{self, Outcome};
 use crate::decision::{Decision, Handler, Lookup, PassReason};
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 use crate::{Edge, pass, purge};
 

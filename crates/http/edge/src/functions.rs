@@ -19,9 +19,10 @@ use policy::function::{
 use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, FunctionCall, FunctionFault};
 use serve::cache_status;
-use serve::{Refusal, Response, World};
+use serve::{Response, World};
 use wire::exchange::internal::remove_internal;
 
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 use crate::{Edge, headers};
 

@@ -12,9 +12,10 @@ use policy::image::ImageRequest;
 use policy::signed::is_signed_for_origin;
 use ports::Account;
 use ports::resolved::Resolved;
-use serve::{Refusal, Response, RuleAnswer};
+use serve::Response;
 
 use crate::decision::Handler;
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::ViewerRequest;
 
 /// What the steps of a request for an image leave to the cache, and to those of its response.

@@ -7,6 +7,9 @@
 //! (`prediction`).
 
 // A request, and the features that its steps call.
+mod html;
+mod refusal;
+mod fixed;
 mod request;
 mod health;
 mod acme;

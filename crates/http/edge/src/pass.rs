@@ -23,10 +23,11 @@ use http::{HeaderMap, StatusCode};
 use ports::{Account, Body};
 use serve::cache_status;
 use serve::origin::Outgoing;
-use serve::{ALLOWED, Refusal, Response, World, limits};
+use serve::{Response, World, limits};
 
 use crate::Edge;
 use crate::decision::{Lookup, PassReason};
+use crate::refusal::{ALLOWED, Refusal};
 use crate::request::ViewerRequest;
 
 pub use change::Changes;
@@ -41,8 +42,8 @@ pub(crate) fn send<'a>(
     lookup: Option<&'a mut Lookup>,
     account: &'a mut Account,
 ) -> BoxFuture<'a, Result<Response, Refusal>> {
-    if let Err(refusal) = limits::check_miss(&edge.world, request.miss_limits(), account) {
-        return ready(Err(refusal)).boxed();
+    if let Err(error) = limits::check_miss(&edge.world, request.miss_limits(), account) {
+        return ready(Err(error.into())).boxed();
     }
     match Transport::of(reason) {
         Transport::WebSocket => websocket::open(edge, request, account).boxed(),

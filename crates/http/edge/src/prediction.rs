@@ -16,10 +16,11 @@ use ports::account::Record;
 use ports::resolved::Resolved;
 use ports::{Account, FunctionFault};
 use serve::origin::{self, Outgoing};
-use serve::{CacheRequest, Refusal, Request, Response, World, limits};
+use serve::{CacheRequest, Request, Response, World, limits};
 
 use crate::decision::{Decision, PassReason};
 use crate::describe::{Described, describe};
+use crate::refusal::Refusal;
 use crate::request::{Io, Kind, ViewerRequest};
 use crate::steps::{Context, Progress};
 use crate::{Edge, pass};

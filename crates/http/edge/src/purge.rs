@@ -14,8 +14,9 @@ use policy::purge::{Dialect, FastlyRoute, PurgeError, Request, Sender};
 use ports::{Account, Body, Purged, Purger};
 use serde_json::{Value, json};
 use serve::cache_status;
-use serve::{Refusal, Response, World};
+use serve::{Response, World};
 
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 /// How long the answer may take: a little longer than a lease of ten seconds.

@@ -12,11 +12,12 @@ use http::StatusCode;
 use model::CacheBehavior;
 use policy::ErrorPage;
 use ports::Account;
-use serve::{Refusal, Response, respond};
+use serve::Response;
 use wire::exchange::Failure;
 
 use crate::Edge;
 use crate::decision::Handler;
+use crate::refusal::{Refusal, refuse};
 use crate::snapshot::Snapshot;
 use crate::steps::Progress;
 
@@ -86,7 +87,7 @@ impl Exchange {
 
     #[cold]
     fn refuse(&mut self, refusal: Refusal) -> Response {
-        respond::refuse(&self.edge.world, self.refusal.insert(refusal), &mut self.account)
+        refuse(&self.edge.world, self.refusal.insert(refusal), &mut self.account)
     }
 
     /// Runs the steps, unless one has to wait. Returns whether it has.

@@ -15,9 +15,10 @@ use model::{Attributes, CacheKey, Host, Path};
 use ports::account::{Outcome, Side, Staging};
 use ports::resolved::Resolved;
 use ports::{Account, Scheme};
-use serve::{Refusal, Response, World, origin};
+use serve::{Response, World, origin};
 
 use crate::Edge;
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 use counts::Tally;

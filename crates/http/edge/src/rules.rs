@@ -21,8 +21,9 @@ use policy::rules::{Destination, Match, Request};
 use ports::Account;
 use ports::account::RuleMatches;
 use ports::resolved::Resolved;
-use serve::{Counting, MissLimits, Refusal, RuleAnswer, World, limits};
+use serve::{Counting, MissLimits, World, limits};
 
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::{Kind, RuleEffects, ViewerRequest};
 use crate::{Edge, access, behaviors};
 
@@ -357,7 +358,7 @@ impl Rules {
             return Ok(());
         }
         self.by_status.extend(is_by_status.then_some(counting));
-        limits::check(world, counting, account)
+        Ok(limits::check(world, counting, account)?)
     }
 }
 

@@ -7,11 +7,11 @@ use model::{CacheKey, Path, RequestHeaders, Viewer};
 use policy::{Asked, ErrorPage, Scheme};
 use ports::resolved::Resolved;
 use ports::{Account, Handshake};
-use serve::Refusal;
 
 use crate::Edge;
 use crate::functions::FunctionInput;
 use crate::pool::PoolCookie;
+use crate::refusal::Refusal;
 use crate::request::{SentUrl, ViewerRequest};
 
 /// A request after its rules.

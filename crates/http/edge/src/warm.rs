@@ -11,11 +11,12 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::Viewer;
 use policy::Scheme;
 use ports::{Body, Channel, Chunk};
-use serve::{Refusal, Request, Response};
+use serve::{Request, Response};
 use wire::exchange::Failure;
 
 use crate::Edge;
 use crate::exchange::{handle_as, open_account};
+use crate::refusal::Refusal;
 use crate::request::Kind;
 
 /// The result for one URL.

@@ -289,6 +289,11 @@ impl Lab {
         self.desk.jobs.lock().unwrap().take().unwrap_or_default()
     }
 
+    /// Lets requests run the fills that they start, as on a thread that is not busy with hits.
+    pub fn run_fills_inline(&self) {
+        *self.desk.runs_fills_inline.lock().unwrap() = true;
+    }
+
     /// Makes every random draw give `number`, instead of 0.
     pub fn set_dice(&self, number: u128) {
         *self.desk.dice.lock().unwrap() = number;

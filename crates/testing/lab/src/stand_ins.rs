@@ -40,6 +40,8 @@ pub(crate) struct Desk {
     pub(crate) spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
     /// The computations that wait for the test, if it defers them.
     pub(crate) jobs: Mutex<Option<Vec<Job>>>,
+    /// Otherwise each fill gets a task at once, which gives tests more steps to act between.
+    pub(crate) runs_fills_inline: Mutex<bool>,
 }
 
 impl Desk {
@@ -77,6 +79,10 @@ impl ports::Host for Desk {
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         self.spawned.lock().unwrap().push(task);
+    }
+
+    fn is_serving_hits(&self) -> bool {
+        !*self.runs_fills_inline.lock().unwrap()
     }
 
     fn compute(&self, job: Job) {

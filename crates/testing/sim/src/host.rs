@@ -103,6 +103,11 @@ impl ports::Host for Host {
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         self.clock.spawn(self.owner, task);
     }
+
+    /// In every other second, so that fills begin in both ways.
+    fn is_serving_hits(&self) -> bool {
+        self.clock.now().as_secs().is_multiple_of(2)
+    }
 }
 
 impl follow::Host for Host {

@@ -19,7 +19,6 @@ use crate::buffer::content::Content;
 use crate::buffer::{Absent, FillBuffer, FillHead, Inner, Sharing, Slot, Stage};
 use crate::lend::Loan;
 
-/// The reader of a fill: it gets the head, then the body as a stream.
 #[derive(Debug)]
 pub(crate) struct Reader {
     pub(super) fill: Arc<FillBuffer>,
@@ -61,7 +60,6 @@ impl FillBuffer {
 }
 
 impl Reader {
-    /// The fill that is read.
     pub(crate) fn fill(&self) -> &FillBuffer {
         &self.fill
     }
@@ -90,18 +88,27 @@ impl Reader {
     /// Waits for the head; `None` if the fill has moved an entry into the cache instead.
     pub(crate) async fn head(&self) -> Result<Option<Arc<FillHead>>, Absent> {
         poll_fn(|context| {
+            // The fill need not wake the request that is running it.
+            self.fill.lock().readers.entry(self.id).and_modify(|slot| slot.waker = None);
+            self.fill.driver.poll(context);
             let mut inner = self.fill.lock();
-            match &inner.stage {
-                Stage::Open(fill_head)
-                | Stage::Complete(fill_head)
-                | Stage::Broken(fill_head, _) => Poll::Ready(Ok(Some(fill_head.clone()))),
+            let head = match &inner.stage {
+                Stage::Open(head) | Stage::Complete(head) | Stage::Broken(head, _) => {
+                    Poll::Ready(Ok(Some(head.clone())))
+                }
                 Stage::Moved => Poll::Ready(Ok(None)),
                 Stage::Absent(absent) => Poll::Ready(Err(*absent)),
                 Stage::Waiting => {
                     self.sleep(&mut inner, context);
                     Poll::Pending
                 }
+            };
+            let needs_task = head.is_ready() || inner.readers.len() > 1;
+            drop(inner);
+            if needs_task {
+                self.fill.driver.spawn();
             }
+            head
         })
         .await
     }
@@ -167,5 +174,7 @@ impl Drop for Reader {
         let mut inner = self.fill.lock();
         inner.leave(self.id);
         inner.wake_writer();
+        drop(inner);
+        self.fill.driver.spawn();
     }
 }

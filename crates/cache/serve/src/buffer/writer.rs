@@ -1,4 +1,4 @@
-//! The writer of a fill: each fill has one, owned by the task that fetches.
+//! The writer of a fill: each fill has one, owned by its `FillTask`.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -45,6 +45,7 @@ impl FillBuffer {
             bypass,
             request_headers,
             server_error,
+            driver: Default::default(),
             inner,
         });
         (fill.clone(), Writer { fill })
@@ -58,7 +59,6 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    /// The fill being written.
     pub(crate) fn fill(&self) -> &Arc<FillBuffer> {
         &self.fill
     }
@@ -128,17 +128,14 @@ impl Writer {
         Err(Abandoned)
     }
 
-    /// The number of its readers.
     pub(crate) fn readers(&self) -> usize {
         self.fill.readers()
     }
 
-    /// Bytes written so far.
     pub(crate) fn written_bytes(&self) -> u64 {
         self.fill.lock().written_bytes
     }
 
-    /// Marks the body as complete.
     pub(crate) fn complete(&self) {
         let mut inner = self.fill.lock();
         if let Stage::Open(fill_head) = &inner.stage {
@@ -173,7 +170,6 @@ impl Writer {
         }
     }
 
-    /// Marks the body as broken.
     pub(crate) fn break_off(&self, error: impl FnOnce() -> BodyError) {
         let mut inner = self.fill.lock();
         if let Stage::Open(fill_head) = &inner.stage {

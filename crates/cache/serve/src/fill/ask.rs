@@ -1,4 +1,4 @@
-//! Asks the sources on a [`Route`].
+//! Asks the sources that lie on a [`Route`].
 //!
 //! If a peer fails before the first byte, the next successor is asked, then the tier above, and
 //! finally the origin itself. So viewers do not notice a failed node, and hardly a slow one. If a

@@ -272,6 +272,7 @@ impl<'a> FillTask<'a> {
         }
         let is_open_now = match self.expected() {
             Some(expected) => !expected.needs_body(),
+            // Under the other two keys, they find it already.
             None => self.listing.is_shared && key != request.key && key != self.listing.key.key,
         };
         if is_open_now {
@@ -284,6 +285,7 @@ impl<'a> FillTask<'a> {
     pub(super) fn drop_replaced(&self, key: CacheKey, entry: &Arc<Entry>) {
         let FillTask { world, request, .. } = *self;
         let is_stored = || world.store.find(&key).is_some_and(|it| Arc::ptr_eq(&it, entry));
+        // Without an older copy, or under the key of one, `entry` leaves nothing behind.
         if self.stale().is_none()
             || key == self.listing.key.key
             || key == request.key

@@ -5,13 +5,13 @@ use http::header::ACCEPT;
 use model::{DistributionName, Party};
 
 use crate::cache_request::CacheRequest;
-use crate::refusal::Refusal;
+use crate::failure::CacheError;
 use crate::shares::Share;
 use crate::world::World;
 
 /// Takes a share for a fetch of `request`, as soon as its viewer address has one left. Requests of
 /// peers were already counted at the viewer's edge.
-pub(crate) async fn of(world: &World, request: &CacheRequest) -> Result<Option<Share>, Refusal> {
+pub(crate) async fn of(world: &World, request: &CacheRequest) -> Result<Option<Share>, CacheError> {
     match counts(request) {
         true => take(world, request.site(), request.party, &request.headers).await.map(Some),
         false => Ok(None),
@@ -25,10 +25,10 @@ pub async fn take(
     site: &DistributionName,
     party: Party,
     headers: &HeaderMap,
-) -> Result<Share, Refusal> {
+) -> Result<Share, CacheError> {
     let (shares, party) = (&world.fills.by_viewer, party.at_site(site));
     match headers.get(ACCEPT).is_some_and(|it| it.as_bytes().starts_with(b"text/event-stream")) {
-        true => shares.try_take_stream(party, world.host.now()).ok_or(Refusal::Streams),
+        true => shares.try_take_stream(party, world.host.now()).ok_or(CacheError::Streams),
         false => Ok(shares.take(&*world.host, party).await),
     }
 }

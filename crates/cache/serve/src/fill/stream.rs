@@ -121,6 +121,7 @@ impl FillTask<'_> {
             if self.writer.push(chunk).await.is_err() {
                 break Err(Abort::Abandoned);
             }
+            // The peer has just been ejected, and another one may send the rest sooner.
             if transfer.may_switch
                 && expected != Some(bytes)
                 && self.has_slow_source(&transfer.fill_head)

@@ -9,7 +9,7 @@ use wire::exchange::{Failure, Mode};
 use crate::buffer::Absent;
 use crate::buffer::server_error::ServerError;
 use crate::cache_request::Purpose;
-use crate::refusal::Refusal;
+use crate::failure::{self, CacheError};
 
 /// All that changes while a request takes its states.
 #[derive(Default)]
@@ -69,7 +69,7 @@ pub(super) enum Recovery {
     /// Restart, and ask the origin itself.
     BypassCaches,
     Pass,
-    Fail(Refusal),
+    Fail(CacheError),
 }
 
 impl Attempt {
@@ -90,7 +90,7 @@ impl Attempt {
         may_pass: bool,
         is_unknown_viewer: bool,
     ) -> Recovery {
-        let fail = |failure| Recovery::Fail(Refusal::Failed(failure));
+        let fail = |failure| Recovery::Fail(CacheError::Failed(failure));
         let has_joined = mem::take(&mut self.has_joined);
         let mut recovery = Recovery::Restart;
         match reason {
@@ -119,7 +119,7 @@ impl Attempt {
         }
         self.loads = 0;
         self.restarts += 1;
-        if self.restarts < RESTARTS_MAX { recovery } else { Recovery::Fail(Refusal::Restarted) }
+        if self.restarts < RESTARTS_MAX { recovery } else { Recovery::Fail(CacheError::Restarted) }
     }
 }
 
@@ -143,7 +143,7 @@ impl RetryReason {
             RetryReason::NotShared => "not-shared",
             RetryReason::ServerError(_) => "origin-error",
             RetryReason::Timeout => "collapse-timeout",
-            RetryReason::Failed(failure) => Refusal::Failed(*failure).detail(),
+            RetryReason::Failed(failure) => failure::detail(*failure),
         }
     }
 }
@@ -172,7 +172,7 @@ mod tests {
         for _ in 1..RESTARTS_MAX {
             assert_eq!(after(&mut attempt, RetryReason::OtherVersion), Recovery::AcceptNext);
         }
-        assert_eq!(after(&mut attempt, RetryReason::TooOld), Recovery::Fail(Refusal::Restarted));
+        assert_eq!(after(&mut attempt, RetryReason::TooOld), Recovery::Fail(CacheError::Restarted));
     }
 
     #[test]
@@ -182,7 +182,7 @@ mod tests {
             [(); 2].map(|()| after(&mut attempt, RetryReason::Failed(Failure::OverBudget)));
         assert_eq!(
             recoveries,
-            [Recovery::Restart, Recovery::Fail(Refusal::Failed(Failure::OverBudget))]
+            [Recovery::Restart, Recovery::Fail(CacheError::Failed(Failure::OverBudget))]
         );
     }
 }

@@ -20,10 +20,10 @@ use crate::buffer::reader::Reader;
 use crate::buffer::{Absent, Brings, FillHead, Sharing};
 use crate::cache::gate::{Arrival, Judge};
 use crate::cache_request::CacheRequest;
+use crate::failure;
 use crate::fill::Resources;
 use crate::fill::collapse::Lead;
 use crate::race::within;
-use crate::refusal::Refusal;
 use crate::representation::{Form, Representation, Sliced};
 use crate::shares::Share;
 
@@ -37,7 +37,8 @@ impl Context<'_> {
             request.hedge_id = None;
         }
         let skips_search = self.attempt.moves >= MOVES_MAX;
-        let resources = Resources { share, skips_search, memory: None, log: self.fill_log() };
+        let resources =
+            Resources { share, skips_search, is_waiting: true, memory: None, log: self.fill_log() };
         let reader = collapse::start(self.world, request, lead, &self.found, None, resources);
         match reader.head().await {
             Ok(Some(fill_head)) => self.admit(reader, fill_head, None).await,
@@ -153,7 +154,7 @@ impl Context<'_> {
     pub(super) fn stale_after(&mut self, failure: Failure) -> Option<Step> {
         let is_for_all = !matches!(failure, Failure::Crowded | Failure::Duplicate);
         let is_allowed = is_for_all || self.request.purpose.is_for_viewer();
-        is_allowed.then(|| self.stale_instead_of(Refusal::Failed(failure).status()))?
+        is_allowed.then(|| self.stale_instead_of(failure::status(failure)))?
     }
 
     /// Replaces an error by the stored copy, if its terms allow it (RFC 5861 §4). For a peer, the

@@ -1,7 +1,7 @@
 //! The steps of an origin's response: change it, judge it, store it.
 //!
 //! The node that asks the origin changes it, with [`Changes::apply`], whichever path the request
-//! has taken. Every tier then judges it, with `CacheRequest::terms`. Only storing it, in `fetch`,
+//! has taken. Every tier then judges it, with `CacheRequest::terms`. Only storing it, in `fill`,
 //! needs I/O, so a prediction runs the first two steps and leaves out the third.
 
 use http::{HeaderMap, Method, StatusCode};

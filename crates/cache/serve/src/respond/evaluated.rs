@@ -16,8 +16,9 @@ use ports::body::Cut;
 use ports::{Account, Body, Entry};
 
 use super::partial::{self, Narrowed};
-use super::{cache_status, encode, guard};
+use super::{encode, guard};
 use crate::cache_request::CacheRequest;
+use crate::cache_status;
 use crate::delivery::Delivery;
 use crate::message::Response;
 use crate::representation::Representation;

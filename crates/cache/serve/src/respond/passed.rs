@@ -8,8 +8,9 @@ use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Privacy};
 
 use crate::cache_request::CacheRequest;
+use crate::cache_status;
 use crate::message::Response;
-use crate::respond::{self, cache_status, encode};
+use crate::respond::{self, encode};
 use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
@@ -64,5 +65,6 @@ pub(crate) fn to_peer(
         privacy: Privacy::Private,
         headers: head.headers,
     };
+    use crate::cache_status;
     (Answer::Response(said), body)
 }

@@ -15,9 +15,10 @@ use ports::entry::Preparation;
 use ports::{Account, CachedResponse};
 
 use crate::cache_request::CacheRequest;
+use crate::cache_status;
 use crate::origin;
 use crate::representation::Representation;
-use crate::respond::{cache_status, encode};
+use crate::respond::encode;
 use crate::world::World;
 
 const ACCEPT_RANGES: Common = Common::named("accept-ranges");

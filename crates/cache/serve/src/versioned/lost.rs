@@ -85,7 +85,8 @@ impl VersionedFile<'_> {
         };
         match found {
             Some((key, selectors)) if !selectors.is_object() => {
-                if keep::moved_for(world, request, key, selectors) {
+                let is_new = keep::moved_for(world, request, key, selectors);
+                if is_new {
                     return Some(Replacement::Moved);
                 }
             }

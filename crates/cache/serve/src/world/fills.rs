@@ -1,4 +1,4 @@
-//! The fetches in progress on one node, so that requests for the same response can share one.
+//! The fills in progress on one node, so that requests for the same response can share one.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -57,7 +57,7 @@ impl FillKey {
 
 type Running = BTreeMap<FillKey, Arc<FillBuffer>>;
 
-/// The fetches in progress on one node.
+/// The fills in progress on one node.
 pub struct Fills {
     shards: [Mutex<Running>; SHARDS],
     pub(crate) marks: Marks,
@@ -130,7 +130,7 @@ impl Fills {
         shard.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The number of fetches in progress.
+    /// The number of fills in progress.
     pub fn running(&self) -> usize {
         let locked = |shard: &Mutex<Running>| shard.lock().map_or(0, |shard| shard.len());
         self.shards.iter().map(locked).sum()

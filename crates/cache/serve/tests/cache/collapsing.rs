@@ -2,6 +2,8 @@
 //!
 //! Every test counts the requests that reached the origin: a crowd must look like one viewer to it.
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use lab::{Ask, Gate, Lab, Reply, Viewer};
 use model::limits::CROWD_MIN;
 
@@ -188,4 +190,57 @@ fn one_key_in_two_tiers_of_one_node_never_waits_for_itself() {
         assert_eq!(viewer.answer(), (200, "hello".into()));
     }
     assert!(lab.origin.askers().iter().all(|asker| asker == "s"));
+}
+
+/// A request that has asked the origin, and whose future no executor has.
+fn stalled_leader(lab: &Lab) -> (Viewer, BoxFuture<'static, ()>) {
+    lab.run_fills_inline();
+    let (viewer, mut request) = Ask::get("/a").sent_to(lab.edge("n1").clone());
+    assert!((&mut request).now_or_never().is_none());
+    assert_eq!(lab.origin.count(), 1);
+    (viewer, request)
+}
+
+#[test]
+fn stalled_leader_does_not_hold_up_a_request_that_joins() {
+    let (lab, head) = (Lab::alone(), Gate::default());
+    lab.origin.on("/a", Reply::new(FRESH, "all").held_at(&head));
+    let (leader, request) = stalled_leader(&lab);
+    let joiner = lab.get("n1", "/a");
+    head.open();
+    lab.run();
+    assert_eq!(joiner.body(), "all");
+    lab.finish(request);
+    assert_eq!((leader.body(), lab.origin.count()), ("all".into(), 1));
+}
+
+#[test]
+fn fill_gets_a_task_when_its_leader_leaves_before_the_head() {
+    let (lab, head) = (Lab::alone(), Gate::default());
+    lab.origin.on("/a", Reply::new(FRESH, "all").held_at(&head));
+    drop(stalled_leader(&lab));
+    head.open();
+    lab.run();
+    assert_eq!(lab.get("n1", "/a").header("x-cache"), "Hit from shoal");
+    assert_eq!((lab.origin.count(), lab.world("n1").fills.running()), (1, 0));
+}
+
+#[test]
+fn private_response_that_arrives_whole_needs_no_task() {
+    let (lab, head) = (Lab::alone(), Gate::default());
+    lab.origin.on("/a", Reply::new("cache-control:private", "mine").held_at(&head));
+    let (leader, request) = stalled_leader(&lab);
+    head.open();
+    assert!(request.now_or_never().is_some());
+    assert_eq!((leader.body(), lab.run_steps(1)), ("mine".into(), 0));
+}
+
+#[test]
+fn advice_hashes_a_private_page_from_its_second_request_on() {
+    let lab = Lab::alone();
+    lab.origin.otherwise(|_| Reply::new("cache-control:private", "mine"));
+    (0..2).for_each(|_| assert_eq!(lab.get("n1", "/a").body(), "mine"));
+    let accounts = lab.accounts("n1");
+    let is_hashed = accounts.iter().map(|it| it.clue.as_ref().unwrap().content(it).is_some());
+    assert_eq!(Vec::from_iter(is_hashed), [false, true]);
 }

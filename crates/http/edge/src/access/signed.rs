@@ -10,9 +10,10 @@ use model::{CacheBehavior, CacheKey, SiteKey, Viewer, WhenFenced};
 use policy::NoAccess;
 use policy::access::{self, Shown};
 use ports::Account;
-use serve::{Consistency, Refusal};
+use serve::Consistency;
 
 use crate::Edge;
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 /// Checks the signature of `request`, if it needs one, and removes it.

@@ -17,11 +17,12 @@ use model::{Moment, Tier};
 use policy::esi::{Include, Part, Source, scan};
 use ports::account::Fault;
 use ports::{Account, BodyError};
-use serve::{Parts, Refusal, Response, respond, within};
+use serve::{Parts, Response, within};
 
 use super::{Context, Pieces, is_template};
 use crate::describe::{Described, describe};
 use crate::execute::execute;
+use crate::refusal::{Refusal, refuse};
 use crate::request::Kind;
 use crate::{Edge, steps};
 
@@ -178,8 +179,7 @@ impl Page {
             return Err(EsiError::Depth);
         }
         let answered = self.request(&source, account).await;
-        let response =
-            answered.unwrap_or_else(|it| respond::refuse(&self.edge.world, &it, account));
+        let response = answered.unwrap_or_else(|it| refuse(&self.edge.world, &it, account));
         if !matches!(response.status, StatusCode::OK | StatusCode::NO_CONTENT) {
             return Err(EsiError::Status(response.status));
         }

@@ -9,11 +9,12 @@ use model::{Attributes, DefinitionName, Path};
 use policy::{OtherBehavior, Relation, is_same_page};
 use ports::Account;
 use ports::resolved::{Detour, Resolved};
-use serve::{Refusal, Response, RuleAnswer};
+use serve::Response;
 
 use super::run;
 use crate::Edge;
 use crate::behaviors::adds_parameter;
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::ViewerRequest;
 
 /// Calls of one function, which may correct the case, the final slash and the index file in turn.

@@ -16,10 +16,11 @@ use model::{DefinitionName, DistributionName};
 use policy::Unencryptable;
 use policy::encryption::{self, Sealer};
 use ports::{Account, Body, Chunk};
-use serve::{QuotaPermit, Refusal, World};
+use serve::{QuotaPermit, World};
 use wire::exchange::Failure;
 
 use crate::Edge;
+use crate::refusal::Refusal;
 
 /// Fields about the bytes that a viewer has sent, which the origin does not get.
 const ABOUT_THE_BYTES: [&str; 4] = ["content-digest", "repr-digest", "digest", "content-md5"];

@@ -6,8 +6,8 @@ use http::header::{CONTENT_TYPE, HeaderName};
 use http::{HeaderValue, StatusCode};
 use model::origin::OriginHttpVersion;
 use ports::{OriginAnswer, OriginError};
-use serve::{Refusal, RuleAnswer};
 
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::ViewerRequest;
 
 const GRPC: &str = "application/grpc";

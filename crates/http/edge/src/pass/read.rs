@@ -10,12 +10,13 @@ use ports::account::Verdict;
 use serve::UpstreamResponse;
 use serve::origin::Outgoing;
 use serve::respond::passed;
-use serve::{CacheRequest, Refusal, Response, World, viewer};
+use serve::{CacheRequest, Response, World, viewer};
 use wire::exchange::Failure;
 
 use super::change;
 use super::purge_tags::RulePurges;
 use crate::decision::{Lookup, PassReason};
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 use crate::{Edge, advice};
 
@@ -39,7 +40,7 @@ pub(super) async fn send(
     outgoing.original_head = account.observation.as_ref().map(|it| it.original_head.clone());
     let answered = match RulePurges::of(edge, &request) {
         Some(purges) => Box::pin(send_and_purge(edge, sent.clone(), outgoing, purges)).await,
-        None => serve::pass::for_viewer(world, sent, outgoing).await,
+        None => serve::pass::for_viewer(world, sent, outgoing).await.map_err(Refusal::from),
     };
     if let Some((lookup, replaced)) = lookup.as_mut().zip(replaced) {
         lookup.put_back(replaced);

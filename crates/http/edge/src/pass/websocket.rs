@@ -14,11 +14,12 @@ use model::{DistributionName, Moment, Party};
 use ports::account::{Source, Verdict};
 use ports::{Account, Body, OriginAnswer};
 use serve::origin::{self, Outgoing};
-use serve::{Delivery, Refusal, Response, Share, Shares, Traffic};
+use serve::{Delivery, Response, Share, Shares, Traffic};
 use serve::{cache_status, respond};
 use wire::exchange::Failure;
 
 use crate::Edge;
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 /// The WebSockets on one node: how many there are, in all and for each viewer address.

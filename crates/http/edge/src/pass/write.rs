@@ -14,7 +14,7 @@ use ports::account::{Source, Verdict};
 use ports::{Account, Body};
 use serve::origin::{self, Outgoing};
 use serve::post::Posted;
-use serve::{Refusal, Response, World};
+use serve::{Response, World};
 use serve::{cache_status, respond};
 use wire::exchange::Failure;
 
@@ -22,6 +22,7 @@ use super::change::{self, Changed};
 use super::purge_tags::RulePurges;
 use super::{body_limit, encrypt, grpc};
 use crate::Edge;
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 pub(super) async fn send(

@@ -11,10 +11,11 @@ use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
 use ports::Account;
 use ports::account::{Source, Verdict};
-use serve::{Refusal, Response, World};
+use serve::{Response, World};
 
 use super::{Exchange, error_page};
 use crate::decision::Handler;
+use crate::refusal::Refusal;
 use crate::snapshot::Snapshot;
 use crate::{Edge, access_log, cloudfront, esi, rehearsal, rollout};
 

@@ -12,11 +12,12 @@ use model::{CacheKey, Party};
 use policy::rules::jwt::{self, JwtError, Token};
 use policy::rules::{Request, basic, forward_auth};
 use ports::{CertificateError, Handshake, JwtKey, Scheme};
-use serve::{RuleAnswer, World, limits};
+use serve::{World, limits};
 
 use super::key_sets::{self, Source};
 use super::service;
 use crate::Edge;
+use crate::refusal::RuleAnswer;
 use crate::request::Io;
 
 const FAILURES: Limit = Limit { requests: LOGIN_FAILURES_MAX, per: Duration::from_secs(60) };

@@ -8,10 +8,11 @@ use model::rule::Beyond;
 use model::{Distribution, Path, Viewer};
 use policy::rules::Request;
 use policy::rules::challenge::{Challenge, PATH, Step};
-use serve::{Refusal, RuleAnswer, World};
+use serve::World;
 
 use super::lookups::Lookups;
 use crate::Edge;
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::ViewerRequest;
 
 /// When a viewer beyond the budget should come back.

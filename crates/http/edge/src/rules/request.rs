@@ -6,9 +6,9 @@ use model::rule::Auth;
 use policy::rules::{challenge, headers, jwt};
 use ports::Account;
 use ports::resolved::Resolved;
-use serve::Refusal;
 use wire::exchange::Failure;
 
+use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 
 /// Removes credentials and the pass, and sets the headers of rules, for the function to see.

@@ -12,10 +12,11 @@ use model::{Distribution, Path};
 use policy::rules::headers::change_response;
 use policy::rules::{Match, holds_for_response};
 use ports::Account;
-use serve::{Counting, Refusal, Response, World, limits};
+use serve::{Counting, Response, World, limits};
 use wire::exchange::Failure;
 
 use super::{Rules, challenge};
+use crate::refusal::Refusal;
 
 impl Rules {
     /// Decides the conditions on the response, before any error page. Returns what the viewer gets.

@@ -13,16 +13,17 @@ use policy::cors::is_allowed_preflight;
 use policy::readings::usual_spellings;
 use ports::{Body, authenticates_connection};
 use serve::cache_status;
-use serve::{Consistency, Refusal, Response, respond, trace, viewer};
+use serve::{Consistency, Response, trace, viewer};
 
 use super::{Context, Flow, image_guards};
 use crate::decision::{Decision, Lookup, PassReason};
+use crate::refusal::Refusal;
 use crate::request::{Io, Kind};
 use crate::rules::Rules;
 use crate::snapshot::Snapshot;
 use crate::{
-    access, access_log, behaviors, cloudfront, functions, headers, image, pass, purge, repeated,
-    rollout, rules,
+    access, access_log, behaviors, cloudfront, fixed, functions, headers, html, image, pass, purge,
+    repeated, rollout, rules,
 };
 
 const NEXT: Flow = Flow::Continue(());
@@ -156,10 +157,7 @@ pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
         && let Some(html) =
             policy::stored_page(cx.request.site(), &cx.request.resolved.requested_url.path)
     {
-        return Flow::Break(Decision::Answer(Box::new(respond::html::stored(
-            html,
-            &cx.request.method,
-        ))));
+        return Flow::Break(Decision::Answer(Box::new(html::stored(html, &cx.request.method))));
     }
     let fixed = match &cx.request.behavior().fixed_response {
         Some(fixed) => fixed,
@@ -173,7 +171,7 @@ pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
             fixed
         }
     };
-    let response = respond::fixed::answer(&cx.edge.world, fixed, cx.account);
+    let response = fixed::answer(&cx.edge.world, fixed, cx.account);
     Flow::Break(Decision::Answer(Box::new(response)))
 }
 

@@ -6,12 +6,12 @@ use futures_util::future::BoxFuture;
 use http::StatusCode;
 use model::{Origin, Path};
 use ports::resolved::{Detour, Resolved};
-use serve::RuleAnswer;
 
 use super::actions::refuse;
 use super::{Context, Flow, Progress};
 use crate::behaviors::adds_parameter;
 use crate::decision::Decision;
+use crate::refusal::RuleAnswer;
 use crate::request::{Kind, SentUrl, ViewerRequest};
 
 /// Needs the I/O of the source's guards.

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use policy::NoAccess;
-use serve::Refusal;
 
 use super::{Context, Flow};
 use crate::access::signed;
 use crate::decision::Decision;
+use crate::refusal::Refusal;
 use crate::request::{SentUrl, ViewerRequest};
 use crate::snapshot::Original;
 use crate::{Edge, rules};

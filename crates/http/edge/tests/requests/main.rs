@@ -39,6 +39,7 @@ mod guards;
 mod guard_matrix;
 mod other_behaviors;
 mod nextjs_url;
+mod traces;
 mod two_sites;
 mod predictions;
 mod first_requests;

@@ -397,35 +397,6 @@ fn trace_shows_where_a_redirect_leads_and_names_a_loop() {
     }
 }
 
-#[test]
-fn trace_shows_the_states_of_the_request_and_its_fill() {
-    let lab = lab(&(json!({}), json!({})), "cache-control:max-age=60|etag:\"1\"");
-    let states = || {
-        let steps = trace(&lab).steps.into_iter();
-        Vec::from_iter(
-            steps.filter(|it| ["cache", "fill"].contains(&&*it.step)).map(|it| it.effect),
-        )
-    };
-    let miss = "lookup → miss → lead → serve";
-    lab.wires.spoil("r1", lab::Fault::Broken);
-    let fill = "ask (regional r1) → ask (shield s1) → classify (200) → stream → store → done";
-    assert_eq!(states(), [miss, fill]);
-    assert!(states().is_empty(), "a hit");
-    lab.wait(100);
-    assert_eq!(states(), [miss, "ask (regional r1) → classify (304) → freshen → store → done"]);
-}
-
-#[test]
-fn private_body_that_arrives_with_its_head_is_not_streamed() {
-    let lab = lab(&(json!({}), json!({})), "cache-control:private");
-    lab.wires.spoil("r1", lab::Fault::Broken);
-    lab.wires.spoil("s1", lab::Fault::Broken);
-    let fill = trace(&lab).steps.into_iter().find(|it| it.step == "fill").unwrap().effect;
-    assert!(fill.ends_with("ask (origin) → classify (200) → done"), "{fill}");
-    assert_eq!(lab.get("e1", "/b").answer(), (200, "content".into()));
-    assert!(!lab.is_stored_anywhere("/b"));
-}
-
 fn trace(lab: &Lab) -> TracedSteps {
     let edge = lab.edge("e1").clone();
     let url = Url::parse("https://shop.example/a").unwrap();

@@ -70,6 +70,10 @@ impl ports::Host for Machine {
         // Nobody waits for a fetch: it ends with its body, its timeouts, or the process.
         transport::spawn(precedence::give_way(|| Machine.now()).then(|()| task));
     }
+
+    fn is_serving_hits(&self) -> bool {
+        precedence::is_serving_hits(Machine::now(*self))
+    }
 }
 
 impl follow::Host for Machine {

@@ -49,12 +49,17 @@ pub(super) fn is_busy(now: Moment) -> bool {
     microseconds(now.since_start()) < BUSY_UNTIL.load(Relaxed)
 }
 
+/// Whether this thread has just answered a hit.
+pub(super) fn is_serving_hits(now: Moment) -> bool {
+    now.since(LAST_HIT.get()) <= BUSY
+}
+
 /// Lets hits go first.
 pub(super) async fn give_way(clock: impl Fn() -> Moment) {
     let began = clock();
     let mut now = began;
     for _ in 0..TURNS_MAX {
-        if now.since(LAST_HIT.get()) > BUSY || now.since(began) >= DELAY_MAX {
+        if !is_serving_hits(now) || now.since(began) >= DELAY_MAX {
             return;
         }
         yield_now().await;

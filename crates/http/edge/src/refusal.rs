@@ -1,5 +1,6 @@
 //! Refusals: why this node itself responds, instead of the origin. Such responses are never cached.
 
+mod response;
 mod rule;
 
 use http::{HeaderValue, StatusCode};
@@ -7,17 +8,19 @@ use policy::purge::PurgeError;
 use policy::{Denied, NoAccess, Unencryptable};
 use ports::account::Fault;
 use ports::{Account, FunctionFault};
+use serve::failure::{self, CacheError};
 use wire::exchange::Failure;
 
-pub use rule::RuleAnswer;
+pub(crate) use response::refuse;
+pub(crate) use rule::RuleAnswer;
 
 /// The methods that this node accepts.
-pub const ALLOWED: HeaderValue =
+pub(crate) const ALLOWED: HeaderValue =
     HeaderValue::from_static("GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS");
 
 /// A request that this node refuses or cannot answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub(crate) enum Refusal {
     /// The `Host` field is not a valid host.
     #[error("the Host header is missing or is not a host name")]
     Host,
@@ -117,6 +120,18 @@ impl From<PurgeError> for Refusal {
     }
 }
 
+impl From<CacheError> for Refusal {
+    fn from(error: CacheError) -> Refusal {
+        match error {
+            CacheError::Failed(failure) => Refusal::Failed(failure),
+            CacheError::OnlyIfCached => Refusal::OnlyIfCached,
+            CacheError::Restarted => Refusal::Restarted,
+            CacheError::Streams => Refusal::Streams,
+            CacheError::RateLimit(wait) => RuleAnswer::too_many("rate-limit", wait).into(),
+        }
+    }
+}
+
 fn reason(denied: Denied) -> &'static str {
     match denied {
         Denied::Method(_) => "this method is not allowed here",
@@ -169,7 +184,7 @@ fn sentence(failure: Failure) -> &'static str {
 
 impl Refusal {
     /// The status to send.
-    pub fn status(&self) -> StatusCode {
+    pub(crate) fn status(&self) -> StatusCode {
         match self {
             Refusal::Host | Refusal::Target | Refusal::Purge(_) | Refusal::Unencryptable(_) => {
                 StatusCode::BAD_REQUEST
@@ -205,41 +220,19 @@ impl Refusal {
             Refusal::NoWebSocket | Refusal::Esi(_) | Refusal::Function(FunctionFault::Invalid) => {
                 StatusCode::BAD_GATEWAY
             }
-            Refusal::Failed(failure) => match failure {
-                Failure::Unreachable | Failure::LargeHead => StatusCode::BAD_GATEWAY,
-                Failure::Image(_) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
-                Failure::TimedOut | Failure::NotCached => StatusCode::GATEWAY_TIMEOUT,
-                Failure::Misdirected
-                | Failure::Overloaded
-                | Failure::Overtaken
-                | Failure::ServerError
-                | Failure::OverBudget
-                | Failure::Duplicate
-                | Failure::Crowded => StatusCode::SERVICE_UNAVAILABLE,
-            },
+            Refusal::Failed(it) => failure::status(*it),
         }
     }
 
     /// Notes in `account` that there is no response but this.
-    pub fn record(&self, account: &mut Account) {
+    pub(crate) fn record(&self, account: &mut Account) {
         account.detail = Some(self.detail());
         account.fault = self.is_error().then(|| self.fault());
     }
 
     /// Whether it is not a response that a rule has made on purpose.
-    pub fn is_error(&self) -> bool {
+    pub(crate) fn is_error(&self) -> bool {
         !matches!(self, Refusal::Rule(answer) if answer.is_intended())
-    }
-
-    /// The same for the tier below.
-    pub(crate) fn failure(&self) -> Failure {
-        match self {
-            Refusal::Failed(failure) => *failure,
-            Refusal::OnlyIfCached => Failure::NotCached,
-            Refusal::Restarted | Refusal::Fenced => Failure::Overloaded,
-            // Only the steps of an edge refuse for other reasons.
-            _ => Failure::Misdirected,
-        }
     }
 
     /// Whose fault it is.
@@ -268,21 +261,18 @@ impl Refusal {
             | Refusal::Token
             | Refusal::Purge(_)
             | Refusal::WebSockets
-            | Refusal::Streams
-            | Refusal::Failed(
-                Failure::Crowded | Failure::Duplicate | Failure::NotCached | Failure::Image(_),
-            ) => Fault::Request,
+            | Refusal::Streams => Fault::Request,
+            Refusal::Failed(it) => failure::fault(*it),
             Refusal::Restarted
             | Refusal::Fenced
             | Refusal::NoWebSocket
             | Refusal::Esi(_)
-            | Refusal::Failed(_)
             | Refusal::Function(_) => Fault::Ours,
         }
     }
 
     /// One word for the `detail` of `Cache-Status` and for logs.
-    pub fn detail(&self) -> &'static str {
+    pub(crate) fn detail(&self) -> &'static str {
         match self {
             Refusal::Host => "bad-host",
             Refusal::Target => "bad-target",
@@ -327,20 +317,7 @@ impl Refusal {
             Refusal::OnlyIfCached => "only-if-cached",
             Refusal::Restarted => "purged-meanwhile",
             Refusal::Fenced => "fenced",
-            Refusal::Failed(failure) => match failure {
-                Failure::Unreachable => "origin-unreachable",
-                Failure::LargeHead => "origin-headers-too-large",
-                Failure::ServerError => "origin-error",
-                Failure::TimedOut => "origin-timed-out",
-                Failure::Misdirected => "no-origin",
-                Failure::Overloaded => "origin-overloaded",
-                Failure::Overtaken => "purged-meanwhile",
-                Failure::Crowded => "viewer-share",
-                Failure::Duplicate => "duplicate",
-                Failure::Image(failure) => failure.as_str(),
-                Failure::NotCached => "only-if-cached",
-                Failure::OverBudget => "origin-budget",
-            },
+            Refusal::Failed(it) => failure::detail(*it),
         }
     }
 }

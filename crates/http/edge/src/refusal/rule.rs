@@ -13,20 +13,20 @@ const RULE_RESPONSE: &str = "rule-response";
 
 /// A response that a rule or the origin's budget makes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RuleAnswer {
+pub(crate) struct RuleAnswer {
     /// The status.
-    pub status: StatusCode,
+    pub(crate) status: StatusCode,
     /// For `Cache-Status` and logs.
-    pub detail: &'static str,
+    pub(crate) detail: &'static str,
     /// The headers, which no policy may change.
-    pub headers: HeaderMap,
+    pub(crate) headers: HeaderMap,
     /// The body.
-    pub body: Bytes,
+    pub(crate) body: Bytes,
 }
 
 impl RuleAnswer {
     /// A response with one sentence.
-    pub fn new(status: StatusCode, detail: &'static str, reason: &str) -> RuleAnswer {
+    pub(crate) fn new(status: StatusCode, detail: &'static str, reason: &str) -> RuleAnswer {
         let body = format!("{} {reason}\n", status.as_u16()).into();
         RuleAnswer { status, detail, headers: HeaderMap::new(), body }
             .with(CONTENT_TYPE, "text/plain; charset=utf-8")
@@ -34,17 +34,17 @@ impl RuleAnswer {
     }
 
     /// A redirect to the URL `to`.
-    pub fn redirect(status: StatusCode, detail: &'static str, to: &str) -> RuleAnswer {
+    pub(crate) fn redirect(status: StatusCode, detail: &'static str, to: &str) -> RuleAnswer {
         RuleAnswer::new(status, detail, "see the Location header").with(LOCATION, to)
     }
 
     /// The error of a row in a redirect list.
-    pub fn listed(status: StatusCode) -> RuleAnswer {
+    pub(crate) fn listed(status: StatusCode) -> RuleAnswer {
         RuleAnswer::new(status, RULE_RESPONSE, status.canonical_reason().unwrap_or_default())
     }
 
     /// The response that a rule describes.
-    pub fn written(given: &Respond) -> RuleAnswer {
+    pub(crate) fn written(given: &Respond) -> RuleAnswer {
         let status = StatusCode::from_u16(given.status).expect("sites are checked");
         let answer = RuleAnswer { body: given.body.clone().into(), ..RuleAnswer::listed(status) };
         match &given.content_type {
@@ -59,14 +59,14 @@ impl RuleAnswer {
     }
 
     /// A 429 that holds for the time `wait`.
-    pub fn too_many(detail: &'static str, wait: Duration) -> RuleAnswer {
+    pub(crate) fn too_many(detail: &'static str, wait: Duration) -> RuleAnswer {
         let seconds = wait.as_nanos().div_ceil(1_000_000_000).max(1).to_string();
         let reason = format!("too many requests: try again in {seconds} s");
         RuleAnswer::new(StatusCode::TOO_MANY_REQUESTS, detail, &reason).with(RETRY_AFTER, &seconds)
     }
 
     /// The same with a header, whose `value` is printable.
-    pub fn with(mut self, name: HeaderName, value: &str) -> RuleAnswer {
+    pub(crate) fn with(mut self, name: HeaderName, value: &str) -> RuleAnswer {
         self.headers.insert(name, HeaderValue::try_from(value).expect("it is printable"));
         self
     }
@@ -80,7 +80,7 @@ impl From<RuleAnswer> for Refusal {
 
 impl Refusal {
     /// The headers of a rule's response, which no policy may change.
-    pub fn rule_headers(&self) -> Option<HeaderMap> {
+    pub(crate) fn rule_headers(&self) -> Option<HeaderMap> {
         match self {
             Refusal::Rule(answer) => Some(answer.headers.clone()),
             Refusal::Blocked | Refusal::BlockedByRule => {

@@ -4,13 +4,10 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Method, StatusCode};
 use model::behavior::FixedResponse;
 use ports::{Account, Body};
-
-use crate::cache_status;
-use crate::message::Response;
-use crate::world::World;
+use serve::{Response, World, cache_status};
 
 /// The response to a viewer.
-pub fn answer(world: &World, fixed: &FixedResponse, account: &mut Account) -> Response {
+pub(crate) fn answer(world: &World, fixed: &FixedResponse, account: &mut Account) -> Response {
     let status = StatusCode::from_u16(fixed.response_code).expect("sites are checked");
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, fixed.content_type.as_header().clone());

@@ -2,13 +2,12 @@
 
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use ports::Body;
+use serve::Response;
 
-use crate::message::Response;
-
-pub(super) const CONTENT_TYPE: &str = "text/html; charset=utf-8";
+pub(crate) const CONTENT_TYPE: &str = "text/html; charset=utf-8";
 
 /// A page that is stored with its site.
-pub fn stored(html: &str, method: &Method) -> Response {
+pub(crate) fn stored(html: &str, method: &Method) -> Response {
     let headers = HeaderMap::from_iter([
         (header::CONTENT_TYPE, HeaderValue::from_static(CONTENT_TYPE)),
         (header::CONTENT_LENGTH, html.len().into()),
@@ -22,7 +21,7 @@ pub fn stored(html: &str, method: &Method) -> Response {
 }
 
 /// An error of this node for a browser. The `reason` may quote the request.
-pub(super) fn error(status: StatusCode, reason: &str, footer: &str) -> String {
+pub(crate) fn error(status: StatusCode, reason: &str, footer: &str) -> String {
     let mut reason = reason.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     reason.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
     format!(
