@@ -121,7 +121,6 @@ enum Stage {
     Absent(Absent),
 }
 
-/// Why there is no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Absent {
     Failed(Failure),

@@ -260,7 +260,7 @@ impl CacheRequest {
         as_of: LogPosition,
     ) -> PurgeStatus {
         let status = state.purge_status(&self.resolved.stored_url, tags, as_of);
-        status.max(self.status_of_other_urls(|asked| state.purge_status(asked, tags, as_of)))
+        status.max(self.status_of_other_urls(|url| state.purge_status(url, tags, as_of)))
     }
 
     /// Whether tentative purges cover content that was fetched at `fetched_at`.
@@ -271,7 +271,7 @@ impl CacheRequest {
         fetched_at: Moment,
     ) -> PurgeStatus {
         let status = tentative.purge_status(&self.resolved.stored_url, tags, fetched_at);
-        let of = |asked: &Attributes| tentative.purge_status(asked, tags, fetched_at);
+        let of = |url: &Attributes| tentative.purge_status(url, tags, fetched_at);
         status.max(self.status_of_other_urls(of))
     }
 
@@ -376,8 +376,8 @@ impl CacheRequest {
         if status.is_success() || status.is_server_error() && is_listed() {
             return false;
         }
-        let asked = policy::beyond_the_key(self.behavior(), &self.headers);
-        (asked.contains_key(COOKIE) || asked.contains_key(AUTHORIZATION))
+        let unkeyed = policy::beyond_the_key(self.behavior(), &self.headers);
+        (unkeyed.contains_key(COOKIE) || unkeyed.contains_key(AUTHORIZATION))
             && !caching::states_lifetime(&response(), &self.behavior().cache_policy)
     }
 

@@ -23,7 +23,6 @@ use crate::world::World;
 
 /// Gets the account of a request when its response has ended.
 pub trait Recorder: Send + Sync {
-    /// The node.
     fn world(&self) -> &World;
 
     /// Records the complete account.

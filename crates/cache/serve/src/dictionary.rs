@@ -53,8 +53,8 @@ pub fn take(
     let copy = entry.copy()?;
     let mut noted = copy.object.head.headers.unpack();
     let path = Path::parse(noted.get(CONTENT_LOCATION)?.to_str().ok()?).ok()?;
-    let asked = Arc::new(Attributes { path, ..Attributes::clone(&resolved.requested_url) });
-    let old = Resolved::of(resolved.distribution.clone(), asked);
+    let url = Arc::new(Attributes { path, ..Attributes::clone(&resolved.requested_url) });
+    let old = Resolved::of(resolved.distribution.clone(), url);
     let origin_offer = noted.remove(USE_AS_DICTIONARY);
     let is_usable = match origin_offer {
         // The origin cannot judge the later requests that its response is cached for.
@@ -161,11 +161,11 @@ fn index(world: &Arc<World>, request: &CacheRequest, representation: &Representa
 
 async fn hash(world: Arc<World>, request: CacheRequest) -> Option<Computed> {
     let mut file = file::read(&world, &request).await?;
-    let asked = &request.resolved.requested_url;
+    let url = &request.resolved.requested_url;
     let noted = &mut file.lineage.head.headers;
-    noted.insert(CONTENT_LOCATION, HeaderValue::from_str(asked.path.as_str()).ok()?);
+    noted.insert(CONTENT_LOCATION, HeaderValue::from_str(url.path.as_str()).ok()?);
     noted.extend(file.head.headers.remove(USE_AS_DICTIONARY).map(|it| (USE_AS_DICTIONARY, it)));
-    let key = index_key(asked, &file.hash(&world).await?);
+    let key = index_key(url, &file.hash(&world).await?);
     let kind = DerivedKind::DictionaryHash;
     Some(Computed { key, kind, lineage: file.lineage, body: Body::Empty })
 }

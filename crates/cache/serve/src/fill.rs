@@ -76,10 +76,10 @@ pub(crate) struct Resources {
     /// The memory for the body. It is held until the end, since slow readers may hold the bytes.
     pub(crate) memory: Option<QuotaPermit>,
     pub(crate) log: Option<StateLog>,
-    /// Whether it has had enough from previous owners.
+    /// Whether previous owners have sent the request too many entries already.
     pub(crate) skips_search: bool,
-    /// Whether it waits for the head at once, and so can run the fill itself.
-    pub(crate) is_waiting: bool,
+    /// Whether the request can run the fill, since nothing keeps it from being polled.
+    pub(crate) is_polled: bool,
 }
 
 /// Runs the fill of `lead`, and returns the leader's reader.
@@ -92,7 +92,7 @@ pub(crate) fn start(
     mut resources: Resources,
 ) -> Reader {
     let Lead { writer, reader, listing } = lead;
-    let runs_inline = resources.is_waiting && !world.host.is_serving_hits();
+    let runs_inline = resources.is_polled && !world.host.is_serving_hits();
     let own = world.clone();
     let task = async move {
         let mut task = FillTask {
@@ -133,7 +133,6 @@ struct FillTask<'a> {
     revalidation: Option<Revalidation<'a>>,
 }
 
-/// A state with what it works on.
 enum Step {
     Ask,
     Classify(Box<UpstreamResponse>),
@@ -254,7 +253,7 @@ impl FillTask<'_> {
         end: Option<BodyStream>,
     ) -> Step {
         let FillTask { world, request, .. } = *self;
-        // What comes from a peer's cache has had a request there.
+        // For the disk's admission, the request that put it into a peer's cache counts too.
         let is_handed_over =
             matches!(self.source, Some(FillSource::OwnerCache(_) | FillSource::PreviousOwners(_)));
         let readers = self.writer.readers() + usize::from(is_handed_over);
@@ -295,7 +294,7 @@ impl FillTask<'_> {
         }
     }
 
-    /// In the other cases, dropping the writer tells the readers.
+    /// Tells the readers why. Where this does nothing, dropping the writer breaks their body off.
     fn abort(&self, reason: Abort) {
         match (reason, &self.source) {
             (Abort::Absent(absent), _) => self.writer.fail(absent),

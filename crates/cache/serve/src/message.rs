@@ -18,7 +18,6 @@ use crate::world::World;
 pub struct Request {
     /// The HTTP version of the request.
     pub version: Version,
-    /// The method.
     pub method: Method,
     /// Whether it came over HTTP or HTTPS.
     pub scheme: Scheme,
@@ -32,7 +31,6 @@ pub struct Request {
     pub target: String,
     /// All header fields, hop-by-hop ones included.
     pub headers: RequestHeaders,
-    /// The body.
     pub body: Body,
     /// What the viewer sends through the WebSocket that it asks for, if it does.
     pub websocket: Option<BodyStream>,

@@ -13,7 +13,6 @@ pub struct Counting {
     pub is_enforced: bool,
     /// The client's counter.
     pub key: Key,
-    /// The limit.
     pub limit: Limit,
     /// Whether the status of the response decides if the request counts.
     pub is_by_status: bool,

@@ -60,7 +60,7 @@ pub(crate) async fn obtain(
     if let Probe::Hit(representation) = probe(world, request, account) {
         return Ok(representation);
     }
-    Box::pin(run(world, request, account)).await.map_err(|unserved| match unserved {
+    Box::pin(run(world, request, false, account)).await.map_err(|unserved| match unserved {
         Unserved::Pass(_) => unreachable!("the request may not pass"),
         Unserved::Refused(error) => error,
     })
@@ -111,14 +111,18 @@ pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) ->
 
 /// Whether `request` takes the pass path after a miss.
 fn skips_fill(request: &CacheRequest, is_uncacheable: impl FnOnce() -> bool) -> bool {
-    // Only a fill finds a versioned file that the origin has lost.
-    request.must_go_as_sent() || request.may_pass && is_uncacheable() && !request.may_be_versioned()
+    // A fill would change a signed request, and gains nothing for an uncacheable URL. But only a fill
+    // finds a versioned file that the origin has lost.
+    request.must_go_as_sent()
+        || (request.may_pass && is_uncacheable() && !request.may_be_versioned())
 }
 
-/// Takes a request that [`probe`] has not answered through its states.
+/// Takes a request that [`probe`] has not answered through its states. It may run its fill itself if
+/// it `is_polled` whenever it is woken, unlike one that is part of a body.
 pub(crate) async fn run(
     world: &Arc<World>,
     request: &CacheRequest,
+    is_polled: bool,
     account: &mut Account,
 ) -> Result<Representation, Unserved> {
     let mut cx = Context {
@@ -145,7 +149,7 @@ pub(crate) async fn run(
             Step::Join { reader, may_read } => {
                 Box::pin(cx.enter(State::Join).join(reader, may_read)).await
             }
-            Step::Lead(lead, share) => cx.enter(State::Lead).lead(lead, share).await,
+            Step::Lead(lead, share) => cx.enter(State::Lead).lead(lead, share, is_polled).await,
             Step::Slice(sliced) => Box::pin(cx.enter(State::Slice).open_slice(sliced)).await,
             Step::Retry(reason) => cx.enter(State::Retry).retry(reason),
             Step::Serve(representation) => return cx.end(State::Serve, Ok(representation)),
@@ -155,7 +159,6 @@ pub(crate) async fn run(
     }
 }
 
-/// A state with what it works on.
 enum Step {
     Lookup,
     Load,
@@ -219,12 +222,14 @@ impl Context<'_> {
         directives.max_stale.take_if(|_| !request.purpose.is_for_viewer());
         let verdict = match caching::plan(&directives, stored) {
             Plan::Serve => Verdict::Hit,
+            // The refresh would break the signature of a request that must go as it was sent.
             Plan::ServeStale(_)
                 if request.accept_stale != AcceptStale::Never && !request.must_go_as_sent() =>
             {
                 collapse::refresh(world, request, found);
                 Verdict::Stale
             }
+            // The origin has just failed for this copy, and is not asked again yet.
             Plan::Revalidate(why) | Plan::Fetch(why)
                 if request.accept_stale == AcceptStale::AlsoOnError
                     && found.is_excused(why, now) =>
@@ -262,7 +267,7 @@ impl Context<'_> {
 
     async fn miss(&mut self) -> Result<Step, CacheError> {
         let Context { world, request, found, account, attempt, .. } = self;
-        // A stale manifest is revalidated if that saves fetching the slice again.
+        // A peer that only wants our cache gets a fill just to revalidate the manifest of its slice.
         if request.mode == Mode::Cached && !slice::is_available(world, request, found) {
             return Err(CacheError::OnlyIfCached);
         }

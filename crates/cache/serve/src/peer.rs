@@ -125,10 +125,10 @@ fn cache_request(
     // If this node no longer has that version, the asker goes on to the next hop, or the origin.
     let name = &question.attributes.distribution;
     let distribution = world.ledger.state().distribution_in(name, question.version)?.clone();
-    let asked = question.attributes;
+    let url = question.attributes;
     let resolved = match question.selection.as_deref().and_then(Detour::of_selection) {
-        Some(detour) => Resolved::by(distribution, asked, detour).ok()?,
-        None => Resolved::of(distribution, asked),
+        Some(detour) => Resolved::by(distribution, url, detour).ok()?,
+        None => Resolved::of(distribution, url),
     };
     let resolved = resolved.with_earlier(question.rewritten_from);
     let headers = question.headers;

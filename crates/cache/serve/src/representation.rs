@@ -51,7 +51,6 @@ pub(crate) enum Version {
 }
 
 impl Version {
-    /// The strong validators.
     pub(crate) fn read(self) -> Validators {
         match self {
             Version::Of(entry) => Validators::strong(&copy(&entry).object.head.headers.unpack()),
@@ -132,7 +131,6 @@ impl Representation {
         }
     }
 
-    /// What identifies the content byte by byte.
     pub(crate) fn version(&self) -> Version {
         match &self.form {
             Form::Stored(entry, ..) => Version::Of(entry.clone()),
@@ -264,7 +262,6 @@ fn copy(entry: &Entry) -> &CachedResponse {
 /// A large object as a response.
 #[derive(Debug)]
 pub(crate) struct Sliced {
-    /// The object's head, length and slices.
     pub(crate) manifest: Manifest,
     /// What is known of the fetch that brought it; `None` if the manifest was in the cache.
     pub(crate) fill_head: Option<Arc<FillHead>>,
@@ -307,7 +304,6 @@ impl Sliced {
     }
 }
 
-/// A slice that can be read.
 #[derive(Debug)]
 pub(crate) enum Opened {
     Stored(Arc<Entry>),

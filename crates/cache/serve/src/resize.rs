@@ -21,7 +21,7 @@ use crate::world::World;
 use recipe::Job;
 
 const ORIGINAL_BYTES: HeaderName = HeaderName::from_static("shoal-original-bytes");
-/// Without a date, `If-Range` cannot confuse a result with its original.
+/// What a result does not inherit. Without a date, `If-Range` cannot confuse a result with its original.
 static OF_THE_ORIGINAL: [HeaderName; 9] = [
     CONTENT_ENCODING,
     CONTENT_LENGTH,

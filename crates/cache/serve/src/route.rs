@@ -93,6 +93,11 @@ impl Route {
         self.hops.rank()
     }
 
+    /// Whether this node owns the key, in the tier of `request` or in a higher one.
+    pub(crate) fn begins_at_owner(&self, request: &CacheRequest) -> bool {
+        self.rank() >= request.tier.max(Tier::Regional)
+    }
+
     /// Whether no peer is left.
     pub(crate) fn is_at_origin(&self) -> bool {
         self.hops.clone().next() == Some(Hop::Origin)

@@ -55,7 +55,7 @@ impl VersionedFile<'_> {
 }
 
 /// Tags the origin's `head` if it is that of a public, versioned file, and returns whether it is.
-/// A file that all origins may read is then not `selecting` by `Origin`.
+/// A file that all origins may read is not selected by `Origin`, which leaves `selecting`.
 pub(crate) fn tag(
     request: &CacheRequest,
     head: &mut Head,
@@ -89,8 +89,8 @@ pub(crate) fn copy_tags(stored: &Object, headers: &mut HeaderMap) {
     }
 }
 
-/// Not if the copy has to lose a tag: once the origin has a kept file again, or gives a file to a
-/// request without credentials.
+/// A 304 would leave the copy a tag that it must lose: if the origin has a kept file again, or gives
+/// a file to a request without credentials.
 pub(crate) fn may_revalidate(request: &CacheRequest, copy: &Object) -> bool {
     !copy.tags.is_kept() && (request.has_credentials() || !is_credentialed(copy))
 }
@@ -100,7 +100,7 @@ pub(crate) fn must_stay_whole(response: &HeaderMap, length: u64) -> bool {
     length <= DICTIONARY_BYTES_MAX as u64 && caching::has_added_tag(response, VERSIONED)
 }
 
-/// Whether `answer` says that `origin` lacks a versioned file.
+/// Whether `answer` says that `origin` lacks a versioned file: by an error, or by a fallback page.
 pub(crate) fn lacks_file(resolved: &Resolved, origin: &Origin, answer: &OriginAnswer) -> bool {
     let files = &resolved.distribution.versioned_files;
     let path = &resolved.stored_url.path;

@@ -27,13 +27,14 @@ pub use crate::obtain::{Probe, Unserved, probe};
 pub use crate::representation::Representation;
 pub use crate::respond::to_viewer as respond;
 
-/// The response from a disk or from the next tier.
+/// The response from a disk or from the next tier. See `obtain::run` for `is_polled`.
 pub async fn fetch(
     world: &Arc<World>,
     request: &CacheRequest,
+    is_polled: bool,
     account: &mut Account,
 ) -> Result<Representation, Unserved> {
-    let found = obtain::run(world, request, account).await?;
+    let found = obtain::run(world, request, is_polled, account).await?;
     let pass = || Unserved::Pass(lookup::find(world, request).key);
     partial::suffices(request, &found).then_some(found).ok_or_else(pass)
 }

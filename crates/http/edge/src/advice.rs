@@ -91,7 +91,7 @@ pub(crate) fn complete(
         // Those who only joined a fetch add nothing to what is known of the origin.
         if kept.is_none() && !account.collapsed {
             // A private URL is worth hashing once it is requested again, which takes the pass path.
-            let is_private = clue.shelf_life.obstacle == Some(Obstacle::Private);
+            let is_private = matches!(terms, Err(Unstorable::Private | Unstorable::NoStore));
             clue.content = content_of(request, obtained, !is_private);
         }
     }

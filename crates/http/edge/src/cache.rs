@@ -69,7 +69,7 @@ pub(crate) async fn fetch(
     if prefetches(lookup) && !lookup.request.shared().has_credentials() {
         prefetch::next(edge, &lookup.request);
     }
-    match viewer::fetch(world, &lookup.request, account).await {
+    match viewer::fetch(world, &lookup.request, lookup.is_polled, account).await {
         Ok(obtained) => {
             if let Some((transform, failure)) = image_failure {
                 *handler =

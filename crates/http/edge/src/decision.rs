@@ -13,7 +13,7 @@ use ports::account::Clue;
 use serve::{CacheRequest, Response, World};
 
 use crate::refusal::Refusal;
-use crate::request::ViewerRequest;
+use crate::request::{Kind, ViewerRequest};
 use crate::{advice, headers, repeated};
 
 /// What becomes of a request.
@@ -71,6 +71,8 @@ pub(crate) struct Lookup {
     pub(crate) variant: CacheKey,
     /// Whether a step of its response would unpack a prepared head.
     pub(crate) needs_map: bool,
+    /// False for a fragment, which is only polled while its viewer reads the page.
+    pub(crate) is_polled: bool,
     /// Set if the viewer wants another size or format than `request` gives.
     pub(crate) image: Option<Transform>,
     /// Set if the URL is in the sample for advice.
@@ -159,12 +161,14 @@ impl Lookup {
         headers::ignore_cache_control(request, &mut sent);
         headers::ignore_own_origin(request, &mut sent);
         let headers = mem::take(&mut request.headers);
+        let is_polled = matches!(request.kind, Kind::Viewer | Kind::Own);
         let request = request.cache_request(headers, account.began);
         let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));
         Box::new(Lookup {
             variant: request.key,
             request,
             needs_map: false,
+            is_polled,
             image: None,
             clue,
             sent,

@@ -1,6 +1,5 @@
-//! Who runs a fill. Its leader does while it waits alone for the head, so a response that arrives
-//! with its head needs no task. Then the fill gets one, as it does if another request waits for it,
-//! or if the leader leaves: no viewer can hold up or cancel what others need.
+//! Who runs a fill. Its leader polls it until the head arrives, so a response that comes whole needs
+//! no task. It is spawned then, or as soon as another request joins or the leader leaves.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,7 +20,7 @@ impl Driver {
         *self.lock() = Some((host, fill));
     }
 
-    /// A request that joins meanwhile finds nothing to spawn, so the leader has to look for one.
+    /// A request that joins meanwhile finds nothing to spawn, so the leader counts readers after this.
     pub(super) fn poll(&self, context: &mut Context<'_>) {
         let Some((host, mut fill)) = self.lock().take() else { return };
         if fill.poll_unpin(context).is_pending() {

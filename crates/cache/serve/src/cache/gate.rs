@@ -239,8 +239,8 @@ impl<'a> Judge<'a> {
             unsettled
                 .map_or(PurgeStatus::None, |heard| heard.purge_status(attributes, tags, *born_at))
         };
-        let of = |asked: &Attributes| {
-            self.known.state.purge_status(asked, tags, as_of).max(heard(asked, tags))
+        let of = |url: &Attributes| {
+            self.known.state.purge_status(url, tags, as_of).max(heard(url, tags))
         };
         status.max(heard(attributes, tags)).max(self.request.status_of_other_urls(of))
     }

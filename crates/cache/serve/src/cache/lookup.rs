@@ -30,7 +30,6 @@ const VALIDATORS: [Common; 2] = [Common::named("etag"), Common::named("last-modi
 
 /// The result of a look-up, with the key of the variant that the request selects.
 pub(crate) struct Found {
-    /// The copy, unless it was purged.
     pub(crate) copy: Option<Arc<Entry>>,
     /// What may be done with the copy; [`Gate::Old`] if there is none.
     gate: Gate,

@@ -34,7 +34,7 @@ impl FillTask<'_> {
     /// If a 304 does not confirm the stale copy, the sources are asked again, without validators.
     pub(super) fn classify_not_modified(&mut self, answer: Box<UpstreamResponse>) -> Step {
         let FillTask { world, request, .. } = *self;
-        let confirm = |asked| revalidate::confirmed(world, request, asked, &answer);
+        let confirm = |sent| revalidate::confirmed(world, request, sent, &answer);
         let freshened = match self.revalidation.take().map_or(Confirmed::Another, confirm) {
             Confirmed::Purged => return Step::fail(Absent::Overtaken),
             Confirmed::Good(copy, proof) => {

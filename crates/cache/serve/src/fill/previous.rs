@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use model::limits::RESUMED_SLICES_MIN;
-use model::{CacheKey, NodeName, Tier};
+use model::{CacheKey, NodeName};
 use ports::{CachedResponse, Entry};
 use wire::transfer::Filter;
 
@@ -21,18 +21,16 @@ use crate::transfer::search::{Fallback, Search};
 
 impl FillTask<'_> {
     /// The previous owners, if they are the next source. An owner asks them before it turns to the
-    /// next tier, and any node before it turns to the origin.
+    /// next tier, and any regional or shield before it turns to the origin.
     pub(super) fn previous_owners(&mut self) -> Option<FillSource> {
-        // A fill that is not shared follows a response that could not be stored.
+        // A fill is only unshared if the last response was uncacheable, so no cache has one.
         if self.sources.has_searched || !self.listing.is_shared || !self.may_search() {
             return None;
         }
         let fallback = match (&self.sources.route, self.target) {
             (Some(route), _) if route.object_owner.is_some() => return None,
             (Some(route), _) if route.is_at_origin() => Fallback::Origin,
-            (Some(route), _) if route.rank() >= self.request.tier.max(Tier::Regional) => {
-                Fallback::Parent
-            }
+            (Some(route), _) if route.begins_at_owner(self.request) => Fallback::Parent,
             (None, Target::Derived { has_owner: true, .. }) => Fallback::Compute,
             _ => return None,
         };
@@ -45,7 +43,7 @@ impl FillTask<'_> {
             .map(FillSource::PreviousOwners)
     }
 
-    /// The peer that has asked for all of this object, without validators.
+    /// The peer that has asked for all of this object without validators, and so has no copy.
     fn peer_without_copy(&self) -> Option<&NodeName> {
         let request = self.request;
         request.peer.as_ref().filter(|_| {
@@ -72,7 +70,8 @@ impl FillTask<'_> {
             && self.expected().is_none()
     }
 
-    /// Whether another node's copy could save the revalidation of this one.
+    /// Whether another node's copy could save the revalidation of this one. Not if none is ever
+    /// fresh, or if this one is, since a reload or a soft purge then covers theirs too.
     fn may_be_fresher(&self, CachedResponse { object, terms, .. }: &CachedResponse) -> bool {
         let age = object.head.age_at(self.world.host.now());
         !terms.no_cache && !terms.lifetime.is_zero() && !terms.is_fresh_at(age)
@@ -114,7 +113,7 @@ impl FillTask<'_> {
         Some(Step::Store(entry, Arc::new(fill_head), None))
     }
 
-    /// Without one of two slices, a manifest would count as a download that has barely begun.
+    /// Also moves a late slice, or the manifest would count as a download that has barely begun.
     async fn move_last_slice(&mut self, search: &Search, key: CacheKey, entry: &Arc<Entry>) {
         let Some(manifest) = Manifest::of(key, entry) else { return };
         for number in [manifest.last_slice(), RESUMED_SLICES_MIN] {

@@ -20,7 +20,6 @@ use crate::world::World;
 /// A request to revalidate a copy.
 pub(crate) struct Revalidation<'a> {
     copy: &'a CachedResponse,
-    /// The validators to send.
     pub(crate) validators: Validators,
     strength: Strength,
 }

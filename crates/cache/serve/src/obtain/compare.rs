@@ -210,7 +210,7 @@ impl Job {
         let permit = self.permit(VIEWER_WAIT).await?;
         let Job { world, request, sample: Some(sample), .. } = self else { return None };
         let mut account = Account::open(world.host.now(), request.tier, Method::GET);
-        let response = super::run(world, request, &mut account).await.ok()?;
+        let response = super::run(world, request, false, &mut account).await.ok()?;
         permit.answered(response.head().status);
         let body = response.is_shared().then(|| response.into_body(world))?;
         discard(body.into_stream(), OBJECT_BYTES_MAX).await;

@@ -15,6 +15,7 @@ use wire::exchange::Failure;
 use super::obtain;
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency, Purpose};
 use crate::delivery::Delivery;
+use crate::failure::CacheError;
 use crate::representation::Form;
 use crate::slice::assemble;
 use crate::upstream::UpstreamResponse;
@@ -32,7 +33,7 @@ pub(super) fn resized(
         let mut account = Box::new(Account::open(original.arrived_at, Tier::Shield, Method::GET));
         account.trace = trace::join(world, &mut original.headers);
         account.note(&original.resolved);
-        let mut found = obtain(world, &original, &mut account).await.map_err(|it| it.failure())?;
+        let mut found = obtain(world, &original, &mut account).await.map_err(failure)?;
         let lineage = found.lineage(&original);
         let now = world.host.now();
         let trail = cache_status::trail(world, &original, &found, &account, now);
@@ -45,6 +46,7 @@ pub(super) fn resized(
             ..found.head().with(headers)
         };
         stored::set_rewritten_from(&mut head.headers, &[]);
+        // Only a fetch that began for this request has bypassed caches for it.
         let bypass = match &found.form {
             Form::Filling(head, reader) if reader.fill().began_at >= original.arrived_at => {
                 head.bypass
@@ -86,6 +88,11 @@ pub(super) fn resized(
     .boxed()
 }
 
+/// A peer would take `Misdirected` for a reason to ask another node.
+fn failure(error: CacheError) -> Failure {
+    Some(error.failure()).filter(|it| *it != Failure::Misdirected).unwrap_or(Failure::Unreachable)
+}
+
 fn original_request(world: &World, request: &CacheRequest) -> CacheRequest {
     let mut headers = request.upward_headers();
     headers.metadata.is_background = request.is_background();
@@ -97,7 +104,7 @@ fn original_request(world: &World, request: &CacheRequest) -> CacheRequest {
         arrived_at: world.host.now(),
         settles_for: Some(request.since),
         consistency: match request.consistency {
-            // The confirmation holds for the time of the viewer's request.
+            // The voters confirmed that before this request began, so it relies on the lease.
             Consistency::Confirmed => Consistency::Leased,
             other => other,
         },

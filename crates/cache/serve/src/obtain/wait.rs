@@ -31,14 +31,14 @@ use crate::shares::Share;
 const MOVES_MAX: usize = 3;
 
 impl Context<'_> {
-    pub(super) async fn lead(&mut self, lead: Lead, share: Option<Share>) -> Step {
+    pub(super) async fn lead(&mut self, lead: Lead, share: Option<Share>, is_polled: bool) -> Step {
         let mut request = Box::new(CacheRequest::clone(&self.request));
         if mem::replace(&mut self.attempt.has_led, true) {
             request.hedge_id = None;
         }
         let skips_search = self.attempt.moves >= MOVES_MAX;
         let resources =
-            Resources { share, skips_search, is_waiting: true, memory: None, log: self.fill_log() };
+            Resources { share, skips_search, is_polled, memory: None, log: self.fill_log() };
         let reader = collapse::start(self.world, request, lead, &self.found, None, resources);
         match reader.head().await {
             Ok(Some(fill_head)) => self.admit(reader, fill_head, None).await,
@@ -120,11 +120,11 @@ impl Context<'_> {
             (Arrival::Admitted(permit), None) => permit,
         };
         let FillHead { head, tags, is_stale, .. } = &*fill_head;
-        let is_kept = judge.lets_keep(head.as_of, tags, entry::born_at(head), *is_stale);
+        let may_be_stored = judge.lets_keep(head.as_of, tags, entry::born_at(head), *is_stale);
         account.collapsed = self.attempt.has_joined;
         account.source = fill_head.source.clone();
         match fill_head.sharing {
-            Sharing::Variant(_) => account.stored = is_kept && fill_head.is_stored,
+            Sharing::Variant(_) => account.stored = may_be_stored && fill_head.is_stored,
             Sharing::Nobody(reason) | Sharing::Private(reason) => account.detail = Some(reason),
         }
         if let (true, Verdict::Forwarded(why)) = (fill_head.revalidated, account.verdict) {

@@ -24,11 +24,9 @@ const VIA_BYTES_MAX: usize = "1.1 ".len() + NAME_BYTES_MAX + ".shoal".len();
 
 /// A request that is being sent to an origin.
 pub struct Outgoing {
-    /// The method.
     pub method: Method,
     /// End-to-end header fields of the viewer, which repetitions share.
     pub headers: OriginHeaders,
-    /// The body.
     pub body: Body,
     /// What the origin gets through the WebSocket that it is asked for, if it is.
     pub websocket: Option<BodyStream>,

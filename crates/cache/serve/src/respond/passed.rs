@@ -65,6 +65,5 @@ pub(crate) fn to_peer(
         privacy: Privacy::Private,
         headers: head.headers,
     };
-    use crate::cache_status;
     (Answer::Response(said), body)
 }

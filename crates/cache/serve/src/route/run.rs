@@ -40,7 +40,7 @@ impl Route {
     pub(super) fn of_run(world: &World, request: &CacheRequest, number: u64, tier: Tier) -> Route {
         let route = Route::of_key(world, request, &placement::run_key(&request.key, number), tier);
         let rank = route.rank();
-        let owns_run = rank >= request.tier.max(Tier::Regional);
+        let owns_run = route.begins_at_owner(request);
         let first = owns_run.then(|| Route::of_key(world, request, &request.key, below(rank)));
         let object_owner = match first.and_then(|mut route| route.next()) {
             Some(Upstream::Parent(name, tier)) if tier == rank => Some(name),

@@ -40,7 +40,6 @@ pub(super) struct SliceRequest<'a> {
     awaited: Option<Reader>,
 }
 
-/// A state with what it works on.
 enum Step {
     Lookup,
     Load(Load),
@@ -97,7 +96,8 @@ impl<'a> SliceRequest<'a> {
         }
     }
 
-    /// Starts to fetch a slice, unless it is stored or arriving, or there is no memory for it.
+    /// Starts to fetch a slice, unless it is stored, a fill or download brings it, or there is no
+    /// share or memory for it.
     pub(super) fn fetch_ahead(
         world: &'a Arc<World>,
         request: &CacheRequest,
@@ -126,6 +126,7 @@ impl<'a> SliceRequest<'a> {
             return Step::Serve(opened);
         }
         let entry = world.store.find(&key);
+        // A slice may be evicted right after its load, and that of an excerpt has no other source.
         let loads_max = if manifest.is_on_disk() { SLICE_ATTEMPTS_MAX } else { 1 };
         if entry.is_none()
             && self.loads < loads_max
@@ -214,7 +215,7 @@ impl<'a> SliceRequest<'a> {
     }
 
     /// Opens the slice in a download that this node has in its role for the slice, or in a higher
-    /// one. The owner of a run asks another node for that, and this is the same for itself.
+    /// one. If another node had it, the fill would ask that as `OwnerCache`.
     fn in_any_download(&self) -> Option<Opened> {
         let SliceRequest { world, manifest, number, ref request, .. } = *self;
         if world.store.find(&self.key).is_some() {

@@ -57,7 +57,6 @@ impl FillKey {
 
 type Running = BTreeMap<FillKey, Arc<FillBuffer>>;
 
-/// The fills in progress on one node.
 pub struct Fills {
     shards: [Mutex<Running>; SHARDS],
     pub(crate) marks: Marks,
@@ -123,7 +122,6 @@ impl Fills {
         self.hedges.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Locks the shard of `key`.
     pub(crate) fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Running> {
         let [.., last] = key.as_bytes();
         let shard = &self.shards[usize::from(*last) % SHARDS];

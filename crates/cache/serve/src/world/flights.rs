@@ -74,7 +74,7 @@ impl Flight {
             return false;
         }
         let status = state.purge_status(&self.attributes, &self.tags, reached);
-        let of = |asked: &Arc<Attributes>| state.purge_status(asked, &Tags::NONE, reached);
+        let of = |url: &Arc<Attributes>| state.purge_status(url, &Tags::NONE, reached);
         let status = self.others.iter().map(of).fold(status, PurgeStatus::max);
         let is_old = status == PurgeStatus::Hard && stops(state, &self.attributes).is_some();
         match status {

@@ -33,7 +33,7 @@ type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
 pub struct HealthTable {
     /// Whether this node has lately joined a running mesh, and so may have replaced its shields.
     pub(crate) has_joined: bool,
-    asked: Mutex<BTreeMap<Address<'static>, Arc<OriginHealth>>>,
+    by_address: Mutex<BTreeMap<Address<'static>, Arc<OriginHealth>>>,
     /// The origins that fail at other nodes.
     hints: Mutex<BTreeMap<Mark, Fault>>,
     pub(crate) limits: Limits,
@@ -105,7 +105,7 @@ impl HealthTable {
         tls: bool,
     ) -> Arc<OriginHealth> {
         let address = address_of(site, origin, tls);
-        let mut all = lock(&self.asked);
+        let mut all = lock(&self.by_address);
         if let Some(known) = find(&all, &address) {
             return known;
         }
@@ -136,7 +136,7 @@ impl HealthTable {
     pub fn sight(&self, site: &DistributionName, origin: &Origin, now: Moment) -> Sight {
         let mut sight = Sight::default();
         for tls in BTreeSet::from([origin.uses_tls(false), origin.uses_tls(true)]) {
-            let Some(health) = find(&lock(&self.asked), &address_of(site, origin, tls)) else {
+            let Some(health) = find(&lock(&self.by_address), &address_of(site, origin, tls)) else {
                 continue;
             };
             health.adaptive.look(now, &mut sight);
@@ -163,7 +163,7 @@ impl HealthTable {
     pub fn failing(&self, now: Moment) -> Vec<(Mark, Fault)> {
         let mut turns = BTreeMap::<_, usize>::new();
         let mut failing = Vec::new();
-        for (address, health) in &*lock(&self.asked) {
+        for (address, health) in &*lock(&self.by_address) {
             let record = lock(&health.record);
             let faults = [(record.checks.own_fault(now), Mark::MAX), (record.breaker.trip(), 0)];
             for (fault, flipped) in faults.into_iter().filter_map(|(it, bits)| Some((it?, bits))) {
@@ -185,7 +185,7 @@ impl HealthTable {
         if failing.keys().eq(before.keys()) {
             return;
         }
-        for (address, health) in &*lock(&self.asked) {
+        for (address, health) in &*lock(&self.by_address) {
             let mark = mark_of(address);
             let Record { breaker, checks, .. } = &mut *lock(&health.record);
             checks.hear(now, failing.get(&!mark).copied());

@@ -8,9 +8,7 @@ use wire::images::ImageCounts;
 use crate::quota::Quota;
 use crate::world::counts::SiteCounts;
 
-/// The work of one node on images, and its counts of them.
 pub struct ImageWork {
-    /// The counts.
     pub counts: SiteCounts<ImageCounts>,
     pub(crate) input_bytes: Arc<Quota>,
     pub(crate) queue_bytes: Arc<Quota>,

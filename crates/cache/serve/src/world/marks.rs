@@ -60,9 +60,7 @@ pub(crate) struct Uncacheable {
 /// Requests that share a mark. A page may be private only for those who are logged in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Credentials {
-    /// Those without any.
     None,
-    /// Those with a cookie.
     Cookie,
     /// Those with `Authorization`, which has rules of its own (RFC 9111 §3.5).
     Authorization,

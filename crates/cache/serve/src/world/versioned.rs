@@ -8,9 +8,7 @@ use wire::versioned::Counts;
 use crate::quota::Quota;
 use crate::world::counts::SiteCounts;
 
-/// The work of one node on dictionaries and deltas, and its counts of versioned files.
 pub struct Versioned {
-    /// The counts.
     pub counts: SiteCounts<Counts>,
     pub(crate) jobs: Arc<Quota>,
     pub(crate) input_bytes: Arc<Quota>,

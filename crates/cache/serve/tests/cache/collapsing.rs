@@ -238,7 +238,7 @@ fn private_response_that_arrives_whole_needs_no_task() {
 #[test]
 fn advice_hashes_a_private_page_from_its_second_request_on() {
     let lab = Lab::alone();
-    lab.origin.otherwise(|_| Reply::new("cache-control:private", "mine"));
+    lab.origin.otherwise(|_| Reply::new("cache-control:private, no-cache", "mine"));
     (0..2).for_each(|_| assert_eq!(lab.get("n1", "/a").body(), "mine"));
     let accounts = lab.accounts("n1");
     let is_hashed = accounts.iter().map(|it| it.clue.as_ref().unwrap().content(it).is_some());

@@ -2,6 +2,7 @@
 
 use control::rollouts::Step;
 use control::{Change, Command};
+use futures_util::FutureExt;
 use http::Method;
 use lab::{Ask, Gate, Lab, Reply};
 use model::limits::esi::{DEPTH_MAX, FRAGMENT_TIMEOUT, INCLUDES_MAX, PAGE_BYTES_MAX};
@@ -289,4 +290,21 @@ fn with_esi_continue_on_error_a_failing_fragment_costs_only_itself() {
     lab.origin.on("/page", Reply::new(TEMPLATE, &format!("<{}>", include("/menu"))));
     lab.origin.on("/menu", Reply::status(500, "", "error"));
     assert_eq!(page(&lab).as_deref(), Some("<>"));
+}
+
+#[test]
+fn fill_of_a_fragment_goes_on_while_its_viewer_does_not_read() {
+    let lab = with_page(&include("/a"));
+    lab.run_fills_inline();
+    let head = Gate::default();
+    lab.origin.on("/a", Reply::new(FRESH, "A").held_at(&head));
+    let (_viewer, mut request) = Ask::get("/page").sent_to(lab.edge("e1").clone());
+    for _ in 0..20 {
+        assert!((&mut request).now_or_never().is_none());
+        lab.run();
+    }
+    assert_eq!((lab.origin.count(), lab.world("e1").fills.running()), (2, 1));
+    head.open();
+    lab.run();
+    assert_eq!(lab.world("e1").fills.running(), 0);
 }

@@ -6,7 +6,6 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use crate::versioned::lacks_file;
 use flow::pool::{self, Affinity, Member};
 use flow::{Admission, Choice, Fault, choose};
 use futures_util::FutureExt;
@@ -27,6 +26,7 @@ use super::{Answered, Line, fails_over, may_be_quiet};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::{exchange, unsent};
 use crate::race::{best, within};
+use crate::versioned::lacks_file;
 use crate::world::World;
 
 /// How often a request that waits looks at the health checks of its member.

@@ -59,7 +59,7 @@ pub(super) fn begin(
     let (world, version) = (world.clone(), version.clone());
     let asks = async move {
         let mut account = Account::open(request.arrived_at, Tier::Edge, Method::GET);
-        let representation = obtain::run(&world, &request, &mut account).await.ok()?;
+        let representation = obtain::run(&world, &request, false, &mut account).await.ok()?;
         let (permit, head) = (&representation.permit, representation.head());
         let (proof, until) = (permit.renews_from(head), permit.vouched_until());
         let (recheck, now) = (world.ledger.state().times().recheck(), world.host.now());
