@@ -2,6 +2,7 @@
 
 import io
 import os
+import random
 import signal
 import struct
 import subprocess
@@ -16,7 +17,7 @@ import kit
 import requests
 import serve_kit
 from console_kit import Browser
-from PIL import Image, ImageChops, ImageCms, ImageDraw, ImageStat
+from PIL import Image, ImageChops, ImageCms, ImageDraw, ImageOps, ImageStat, PngImagePlugin
 
 PROFILES = Path("/usr/share/color/icc/ghostscript")
 WEBP = {"Accept": "image/webp,*/*"}
@@ -106,6 +107,7 @@ def difference(got, expected):
 
 def opened(response):
     assert response.ok, response.text
+    assert response.headers["Cache-Control"] != "no-store", response.headers
     image = Image.open(io.BytesIO(response.content))
     assert response.headers["Content-Type"] == Image.MIME[image.format]
     return image
@@ -119,9 +121,11 @@ def gallery():
         for query in ["w=300", "h=200&fm=jpg", "w=300&fm=png"]:
             response = node.get(f"{path}?{query}", **WEBP)
             got = opened(response)
-            assert got.size == (300, 200), (path, query, got.size)
+            # The original's own pixels, if they have fewer bytes.
+            is_original = got.size == wanted.size and len(response.content) <= len(FILES[path])
+            assert got.size == (300, 200) or is_original, (path, query, got.size)
             assert (error := difference(got, wanted)) < 4, (path, query, error)
-            assert b"secret" not in response.content and not got.getexif()
+            assert b"secret" not in response.content and not got.getexif(), (path, query)
     assert opened(node.get("/alpha.png?w=300", **WEBP)).getpixel((0, 0))[3] == 0
     assert opened(node.get("/lossy.webp?w=2000")).size == (1203, 802)
     assert opened(node.get("/orientation-6.jpeg?w=100&h=300&fit=crop")).size == (100, 300)
@@ -148,9 +152,9 @@ def show(node, paths):
         shown = browser.execute_script(
             "return [...document.images].map((it) => [it.naturalWidth, it.height])"
         )
-        assert len(shown) == len(paths) and all(
-            200 <= w < 300 and h in (133, 134) for w, h in shown
-        ), shown
+        assert len(shown) == len(paths) and all(w >= 200 and h in (133, 134) for w, h in shown), (
+            shown
+        )
         if screenshots := sys.argv[4]:
             browser.save_screenshot(f"{screenshots}/images.png")
         console.open(node.admin)
@@ -220,7 +224,7 @@ def check_bad_files(node):
     for name, content, reason in [
         ("half.jpeg", good[: len(good) // 2], "image-damaged"),
         ("half.png", FILES["/large.png"][:5000], "image-damaged"),
-        ("pixels.jpeg", good.replace(size, struct.pack(">HH", 5001, 10000), 1), "image-too-large"),
+        ("pixels.jpeg", good.replace(size, struct.pack(">HH", 8001, 16000), 1), "image-too-large"),
         ("bytes.jpeg", good.ljust(32 * 1024 * 1024 + 1), "image-too-large"),
     ]:
         FILES[f"/{name}"] = content
@@ -228,6 +232,85 @@ def check_bad_files(node):
     for path in ["/animation.png", "/animation.webp"]:
         publish(path, chart(), save_all=True, append_images=[chart().rotate(9)])
         assert_original(node.get(f"{path}?w=64"), path, "image-unchanged", "max-age=600")
+
+
+def losses():
+    [node], switch_on = start(1)
+    switch_on()
+    check_never_larger(node)
+    check_nothing_lost(node)
+    check_unusual_files(node)
+    before = counts(node)["computed"]
+    publish("/small.png", photograph((200, 150)))
+    sizes = [f"/small.png?w={w}&h={h}" for w in (256, 300, 384) for h in (200, 500)]
+    assert len({node.get(it, **WEBP).content for it in sizes}) == 1
+    assert counts(node)["computed"] == before + 1
+
+
+def photograph(size):
+    noise = Image.frombytes("RGB", (60, 40), random.Random(1).randbytes(7200))
+    return noise.resize(size, Image.Resampling.BICUBIC)
+
+
+def check_never_larger(node):
+    code = Image.frombytes("1", (40, 40), random.Random(1).randbytes(200))
+    gps = Image.Exif()
+    gps[0x8825] = {18: "secret place"}
+    publish("/qr.png", code.resize((960, 960), Image.Resampling.NEAREST), exif=gps)
+    publish("/screenshot.png", chart().quantize(16), exif=gps)
+    publish("/coarse.webp", photograph((900, 600)), quality=5, exif=gps)
+    gps[0x0112] = 6
+    publish("/coarse.jpeg", photograph((900, 600)), quality=10, optimize=True, exif=gps)
+    FILES["/coarse.jpeg"] += b"secret video"
+    for path in ["/qr.png", "/screenshot.png", "/coarse.webp", "/coarse.jpeg"]:
+        upright = ImageOps.exif_transpose(Image.open(io.BytesIO(FILES[path])))
+        for query in ["w=640", "w=1920&q=95"]:
+            response = node.get(f"{path}?{query}", **WEBP)
+            assert len(response.content) < len(FILES[path]), (path, query)
+            assert b"secret" not in response.content
+            assert difference(ImageOps.exif_transpose(opened(response)), upright) < 6, (path, query)
+    assert opened(node.get("/qr.png?w=640&fm=jpg")).format == "JPEG"
+    assert opened(node.get("/coarse.jpeg?w=1920&q=95&fm=webp")).format == "WEBP"
+    assert opened(node.get("/coarse.webp?w=1920")).format == "JPEG"
+    assert opened(node.get("/qr.png?w=300&h=100&fit=crop", **WEBP)).size == (300, 100)
+    assert b"VP8L" in node.get("/screenshot.png?w=1920&fm=webp").content[:40]
+
+
+def check_nothing_lost(node):
+    def exif(text):
+        fields = Image.Exif()
+        fields[0x8298] = text
+        return fields
+
+    notice = PngImagePlugin.PngInfo()
+    notice.add_text("Copyright", "Example Studio")
+    srgb = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
+    unchanged = {
+        "/rights.jpeg": {"exif": exif("Example Studio")},
+        "/rights.png": {"pnginfo": notice},
+        "/gain-map.jpeg": {"xmp": b'<rdf:Description hdrgm:Version="1.0"/>'},
+        "/wide.jpeg": {"icc_profile": (PROFILES / "a98.icc").read_bytes()},
+    }
+    converted = {"/blank.jpeg": {"exif": exif("  ")}, "/srgb.jpeg": {"icc_profile": srgb}}
+    # The conversions take turns, so the last ones show that the first have been tried.
+    for path, options in (unchanged | converted).items():
+        publish(path, photograph((300, 200)), quality=98, **options)
+        node.get(path, **WEBP)
+    for path in converted:
+        kit.until(path, lambda path=path: opened(node.get(path, **WEBP)).format == "WEBP")
+    for path in unchanged:
+        assert node.get(path, **WEBP).content == FILES[path], path
+
+
+def check_unusual_files(node):
+    for progressive in [False, True]:
+        path = f"/progressive-{progressive}.jpeg"
+        publish(path, photograph((900, 600)), progressive=progressive)
+        FILES[f"/cut{path}"] = FILES[path][:-2]
+        whole, cut = (opened(node.get(f"{folder}{path}?w=300")) for folder in ["", "/cut"])
+        assert cut.width == 300 and cut.tobytes() == whole.tobytes()
+    publish("/phone.jpeg", Image.new("RGB", (8160, 6144), "teal"))
+    assert opened(node.get("/phone.jpeg?w=640", **WEBP)).width == 640
 
 
 def assert_original(response, path, reason, control="no-store"):

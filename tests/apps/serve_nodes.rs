@@ -40,6 +40,16 @@ fn images_are_computed_once_and_no_worker_fails_a_request() {
 }
 
 #[test]
+fn images_neither_grow_nor_lose_anything_unasked() {
+    run("images", "losses", &[]);
+}
+
+#[test]
+fn images_switch_makes_no_kind_of_origin_worse() {
+    run("images_switch", "compare", &["chromium", "chromedriver"]);
+}
+
+#[test]
 fn examples_in_the_guides_work() {
     run("guides", "visit", &["unshare", "ip", "curl", "jq", "openssl", "htpasswd", "php"]);
 }

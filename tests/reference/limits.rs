@@ -62,7 +62,8 @@ const SECTIONS: [(&str, &str); 14] = [
         "Images",
         "images::LIST_MAX images::SIZE_MAX images::PIXELS_MAX images::FILE_BYTES_MAX
          images::QUEUE_BYTES_MAX images::QUEUE_TIMEOUT images::WORKER_CPU_SECONDS
-         images::WORKER_TIMEOUT images::WORKER_MEMORY_BYTES",
+         images::WORKER_TIMEOUT images::WORKER_MEMORY_BYTES images::WAITING_MAX
+         images::NEXTJS_LIFETIME",
     ),
     (
         "Origins",

@@ -1,5 +1,7 @@
 //! What browsers and other caches after this one are told, where that is not what the origin said.
 
+use std::time::Duration;
+
 use http::header::{
     ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_LENGTH, ETAG, EXPIRES, LAST_MODIFIED, PRAGMA,
 };
@@ -36,6 +38,42 @@ pub fn set_browser_ttl(headers: &mut HeaderMap, seconds: u32) {
     headers.insert(CACHE_CONTROL, HeaderValue::try_from(value).expect("directives are printable"));
     // Browsers subtract `Age` from the lifetime.
     [AGE, EXPIRES, PRAGMA].iter().for_each(|name| drop(headers.remove(name)));
+}
+
+/// Lets caches and browsers use a response for at least `lifetime`, unless it asks to be revalidated.
+pub fn set_least_lifetime(headers: &mut HeaderMap, policy: &CachePolicy, lifetime: Duration) {
+    let controls = [&policy.cache_control_targets[..], &[]].map(|it| CacheControl::of(headers, it));
+    if controls
+        .iter()
+        .any(|it| it.no_cache || it.no_store || it.must_revalidate || it.proxy_revalidate)
+    {
+        return;
+    }
+    let targets = policy.cache_control_targets.iter().map(|name| name.as_header());
+    targets.chain([&EXPIRES, &PRAGMA]).for_each(|name| drop(headers.remove(name)));
+    let seconds = controls[1].max_age.map_or(lifetime, |it| lifetime.max(it.duration())).as_secs();
+    replace_directive(headers, "max-age", seconds);
+    if controls[1].s_maxage.is_some() {
+        set_shared_lifetime(headers, lifetime);
+    }
+}
+
+/// States the `lifetime` for shared caches only.
+pub fn set_shared_lifetime(headers: &mut HeaderMap, lifetime: Duration) {
+    replace_directive(headers, "s-maxage", lifetime.as_secs());
+}
+
+fn replace_directive(headers: &mut HeaderMap, name: &str, seconds: u64) {
+    let has_name = |member: &[u8]| {
+        member
+            .split(|byte| *byte == b'=')
+            .next()
+            .is_some_and(|it| it.eq_ignore_ascii_case(name.as_bytes()))
+    };
+    let own = format!("{name}={seconds}");
+    let others = field::all_members(headers, &CACHE_CONTROL).filter(|it| !has_name(it));
+    let value = Vec::from_iter(others.chain([own.as_bytes()])).join(&b", "[..]);
+    headers.insert(CACHE_CONTROL, HeaderValue::try_from(value).expect("it was a header before"));
 }
 
 /// Turns the headers of an ESI template into those of its page. They are sent before it is known

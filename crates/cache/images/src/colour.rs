@@ -1,8 +1,9 @@
 //! Converts to sRGB, which is what a file without a profile means.
 
-use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
+use moxcms::{CmsError, ColorProfile, DataColorSpace, Layout, TransformOptions};
 
 use crate::pixels::{Channels, Pixels, multiply};
+use crate::sandbox;
 
 pub(crate) fn to_srgb(mut pixels: Pixels, profile: Option<&ColorProfile>) -> Pixels {
     if let Some(converted) = profile.and_then(|profile| convert(&pixels, profile)) {
@@ -13,6 +14,16 @@ pub(crate) fn to_srgb(mut pixels: Pixels, profile: Option<&ColorProfile>) -> Pix
         pixels.channels = Channels::Rgb;
     }
     pixels
+}
+
+/// Whether `profile` has colours that a conversion to sRGB would lose, or is for ink.
+pub(crate) fn has_other_gamut(profile: &ColorProfile) -> bool {
+    // Saturated colours would be clipped to themselves.
+    let samples = [[200, 60, 60, 255], [60, 200, 60, 255], [60, 60, 200, 255]].as_flattened();
+    let is_same =
+        |converted: Vec<u8>| converted.iter().zip(samples).all(|(it, to)| it.abs_diff(*to) <= 6);
+    let pixels = Pixels::from_samples([3, 1], samples.to_vec());
+    profile.color_space != DataColorSpace::Gray && !convert(&pixels, profile).is_some_and(is_same)
 }
 
 /// The profile for the `gamma` of a PNG file, unless that stands for sRGB.
@@ -34,8 +45,10 @@ fn convert(pixels: &Pixels, profile: &ColorProfile) -> Option<Vec<u8>> {
         let srgb = ColorProfile::new_srgb();
         let transform = profile.create_transform_8bit(from, &srgb, to, TransformOptions::default());
         let mut converted = vec![0; pixels.as_slice().len() * to.channels()];
-        transform.ok()?.transform(samples, &mut converted).ok()?;
-        Some(converted)
+        match transform.and_then(|it| it.transform(samples, &mut converted)) {
+            Err(CmsError::OutOfMemory(_)) => sandbox::out_of_memory(),
+            outcome => outcome.ok().map(|()| converted),
+        }
     };
     let is_grey =
         || pixels.as_slice().iter().all(|[red, green, blue, _]| red == green && red == blue);

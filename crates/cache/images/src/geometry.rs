@@ -1,22 +1,23 @@
 //! Crops, resizes and rotates.
 
+use std::fmt;
+
 use fast_image_resize::images::{TypedImage, TypedImageRef};
 use fast_image_resize::pixels::U8x4;
 use fast_image_resize::{ResizeOptions, Resizer};
 use model::image::{Fit, Transform};
 
+use crate::metadata;
 use crate::pixels::{Channels, Pixels, Size};
 
 /// What becomes of the stored rows. They are rotated last, when there are fewest.
 pub(crate) struct Geometry {
-    stored: Size,
+    pub(crate) stored: Size,
     /// The part around the centre that is used.
     crop: Size,
-    target: Size,
+    pub(crate) target: Size,
     /// From 1 to 8, as in Exif.
-    orientation: u32,
-    /// By how much the decoder has reduced the image.
-    divisor: u32,
+    pub(crate) orientation: u32,
 }
 
 impl Geometry {
@@ -33,7 +34,7 @@ impl Geometry {
             Fit::Cover => bounds,
             Fit::Contain | Fit::Original => fitted(stored, bounds),
         };
-        Geometry { stored, crop, target, orientation, divisor: 1 }
+        Geometry { stored, crop, target, orientation }
     }
 
     /// By which whole factor both sides shrink.
@@ -41,18 +42,20 @@ impl Geometry {
         (self.crop[0] / self.target[0]).min(self.crop[1] / self.target[1])
     }
 
-    pub(crate) fn decoded_at(self, divisor: u32) -> Geometry {
-        Geometry { divisor, ..self }
+    pub(crate) fn is_cropped(&self) -> bool {
+        self.crop != self.stored
     }
 
-    pub(crate) fn apply(&self, pixels: Pixels) -> Option<Pixels> {
-        let resized = if self.target == self.stored { pixels } else { self.resize(pixels)? };
+    /// The decoder has divided the sides of `pixels` by `divisor`.
+    pub(crate) fn apply(&self, pixels: Pixels, divisor: u32) -> Option<Pixels> {
+        let resized =
+            if self.target == self.stored { pixels } else { self.resize(pixels, divisor)? };
         Some(if self.orientation == 1 { resized } else { self.rotate(&resized) })
     }
 
     /// With Lanczos3, and with premultiplied alpha, so that invisible colours do not show at edges.
-    fn resize(&self, pixels: Pixels) -> Option<Pixels> {
-        let scaled = |length: u32| f64::from(length) / f64::from(self.divisor);
+    fn resize(&self, pixels: Pixels, divisor: u32) -> Option<Pixels> {
+        let scaled = |length: u32| f64::from(length) / f64::from(divisor);
         let [left, top] = [0, 1].map(|side| scaled((self.stored[side] - self.crop[side]) / 2));
         let options = ResizeOptions::new()
             .crop(left, top, scaled(self.crop[0]), scaled(self.crop[1]))
@@ -85,6 +88,13 @@ impl Geometry {
     }
 }
 
+impl fmt::Display for Geometry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Geometry { crop, target, .. } = self;
+        write!(f, "{}x{},{}x{}", crop[0], crop[1], target[0], target[1])
+    }
+}
+
 /// The largest size within `bounds` that has the aspect ratio of `shape`.
 fn fitted(shape: Size, bounds: Size) -> Size {
     let [horizontal, vertical] =
@@ -96,11 +106,8 @@ fn is_transposed(orientation: u32) -> bool {
     orientation >= 5
 }
 
-/// Cameras and editors often leave other fields broken.
 fn orientation(exif: &[u8]) -> Option<u32> {
-    let tiff = exif.strip_prefix(b"Exif\0\0").unwrap_or(exif).to_vec();
-    let read = exif::Reader::new().continue_on_error(true).read_raw(tiff);
-    let fields = read.or_else(|error| error.distill_partial_result(drop)).ok()?;
+    let fields = metadata::read_exif(exif)?;
     let field = fields.get_field(exif::Tag::Orientation, exif::In::PRIMARY)?;
     field.value.get_uint(0).filter(|it| (1..=8).contains(it))
 }

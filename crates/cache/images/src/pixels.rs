@@ -36,9 +36,27 @@ impl Pixels {
         self.bytes.as_chunks().0
     }
 
+    /// Its colours in their order, if there are at most 256.
+    pub(crate) fn palette(&self) -> Option<Vec<[u8; 4]>> {
+        let mut palette = Vec::new();
+        for run in self.as_slice().chunk_by(PartialEq::eq) {
+            match palette.binary_search(&run[0]) {
+                Ok(_) => {}
+                Err(_) if palette.len() == 256 => return None,
+                Err(at) => palette.insert(at, run[0]),
+            }
+        }
+        Some(palette)
+    }
+
     pub(crate) fn map(&mut self, change: impl Fn([u8; 4]) -> [u8; 4]) {
         self.bytes.as_chunks_mut().0.iter_mut().for_each(|pixel| *pixel = change(*pixel));
     }
+}
+
+/// The number of pixels.
+pub(crate) fn count([width, height]: Size) -> u64 {
+    u64::from(width) * u64::from(height)
 }
 
 /// The product of two samples.

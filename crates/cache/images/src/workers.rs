@@ -1,97 +1,145 @@
-//! Starts a child process for each image.
+//! Divides a node's memory for images between the originals that wait and the workers.
 
-use std::io;
-use std::os::unix::process::ExitStatusExt;
-use std::process::{ExitStatus, Output, Stdio};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use model::DistributionName;
 use model::image::{ImageFailure, Transform};
-use model::limits::images::{QUEUE_TIMEOUT, WORKER_TIMEOUT};
-use rustix::process::Signal;
-use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
-use tokio::time::timeout;
+use model::limits::images::{FILE_BYTES_MAX, QUEUE_BYTES_MAX, QUEUE_TIMEOUT, WORKER_MEMORY_BYTES};
+use ports::{ImageClient, ImageJob};
+use tokio::time::{Instant, timeout_at};
 
-use crate::queue::FairQueue;
-use crate::worker;
+use crate::estimate::{self, Estimate};
+use crate::process::{Launcher, RunError};
+use crate::queue::{Capacity, FairQueue, Permit};
+use crate::worker::Task;
 
-/// Each may take `WORKER_MEMORY_BYTES`.
 const WORKERS_MAX: usize = 8;
-/// A worker that something else has killed is replaced once.
-const ATTEMPTS: usize = 2;
+/// What a small original counts for, which limits their number.
+const ORIGINAL_BYTES_MIN: u64 = 256 * 1024;
+/// Reading a header takes about as long as so many pixels do.
+const INSPECTION_COST: u64 = 500_000;
 
 /// The workers of a node: half as many as it has CPUs, and one for what no viewer waits for.
+#[derive(Clone)]
 pub struct Workers {
-    foreground: FairQueue,
-    background: FairQueue,
+    originals: FairQueue,
+    workers: FairQueue,
+    launcher: Arc<Launcher>,
 }
 
-impl Default for Workers {
-    fn default() -> Workers {
+struct Job {
+    node: Workers,
+    client: ImageClient,
+    /// Until when it waits in the queues.
+    deadline: Instant,
+    bytes_max: u64,
+    memory: Permit,
+    inspected: Option<(Vec<Bytes>, Transform, Estimate)>,
+}
+
+impl Workers {
+    /// Originals and workers together take at most `memory_bytes`.
+    pub fn new(memory_bytes: u64) -> Workers {
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        let bytes = QUEUE_BYTES_MAX.min(memory_bytes / 3);
+        // An original waits for a worker, so one site could otherwise fill this for seconds.
+        let originals = Capacity { bytes, site_bytes: bytes * 2 / 3, jobs: [usize::MAX; 2] };
+        let bytes = memory_bytes - bytes;
+        let workers =
+            Capacity { bytes, site_bytes: bytes, jobs: [(cpus / 2).clamp(1, WORKERS_MAX), 1] };
         Workers {
-            foreground: FairQueue::new((cpus / 2).clamp(1, WORKERS_MAX)),
-            background: FairQueue::new(1),
+            originals: FairQueue::new(originals),
+            workers: FairQueue::new(workers),
+            launcher: Arc::default(),
         }
     }
 }
 
 impl ports::ImageProcessor for Workers {
-    fn transform<'a>(
-        &'a self,
-        site: &'a DistributionName,
-        original: &'a [Bytes],
-        transform: Transform,
-    ) -> BoxFuture<'a, Result<Bytes, ImageFailure>> {
-        let queue = if transform.is_optional() { &self.background } else { &self.foreground };
+    fn admit(
+        &self,
+        client: ImageClient,
+        bytes: Option<u64>,
+    ) -> BoxFuture<'_, Result<Box<dyn ImageJob>, ImageFailure>> {
         Box::pin(async move {
-            let _worker = timeout(QUEUE_TIMEOUT, queue.acquire(site))
-                .await
-                .map_err(|_| ImageFailure::Overload)?;
-            timeout(WORKER_TIMEOUT, run_with_retry(original, transform))
-                .await
-                .unwrap_or(Err(ImageFailure::Overload))
+            let largest = FILE_BYTES_MAX.min(self.originals.bytes_max(&client));
+            let bytes_max = bytes.unwrap_or(largest).max(ORIGINAL_BYTES_MIN);
+            if bytes_max > largest {
+                return Err(ImageFailure::TooLarge);
+            }
+            let deadline = Instant::now() + QUEUE_TIMEOUT;
+            let memory =
+                timeout_at(deadline, self.originals.acquire(&client, bytes_max, bytes_max));
+            let memory = memory.await.ok().flatten().ok_or(ImageFailure::Overload)?;
+            let node = self.clone();
+            Ok(Box::new(Job { node, client, deadline, bytes_max, memory, inspected: None }) as _)
         })
     }
 }
 
-async fn run_with_retry(original: &[Bytes], transform: Transform) -> Result<Bytes, ImageFailure> {
-    for _ in 0..ATTEMPTS {
-        match run(original, transform).await {
-            Ok(output) if output.status.success() => return Ok(output.stdout.into()),
-            Ok(Output { status, .. }) => match failure_of(status) {
-                Some(failure) => return Err(failure),
-                None => tracing::warn!(%status, "an image worker has ended early"),
-            },
-            Err(error) => tracing::warn!(%error, "cannot run an image worker"),
+impl ImageJob for Job {
+    fn bytes_max(&self) -> u64 {
+        self.bytes_max
+    }
+
+    fn inspect(
+        &mut self,
+        original: Vec<Bytes>,
+        transform: Transform,
+    ) -> BoxFuture<'_, Result<String, ImageFailure>> {
+        Box::pin(async move {
+            let bytes = original.iter().map(|piece| piece.len() as u64).sum();
+            self.memory.shrink_to(ORIGINAL_BYTES_MIN.max(bytes));
+            let memory = estimate::of_inspection(bytes).min(self.memory_max());
+            let line =
+                self.work(Task::Inspect, &original, transform, memory, INSPECTION_COST).await?;
+            let estimate = Estimate::parse(&line).ok_or(ImageFailure::Damaged)?;
+            if estimate.needed_bytes > self.memory_max() {
+                return Err(ImageFailure::TooLarge);
+            }
+            let result = estimate.result.clone();
+            self.inspected = Some((original, transform, estimate));
+            Ok(result)
+        })
+    }
+
+    fn run(&mut self) -> BoxFuture<'_, Result<Bytes, ImageFailure>> {
+        Box::pin(async move {
+            let (original, transform, estimate) =
+                self.inspected.as_ref().ok_or(ImageFailure::Unchanged)?;
+            let memory = estimate.wanted_bytes.min(self.memory_max());
+            self.work(Task::Convert, original, *transform, memory, estimate.cost).await
+        })
+    }
+}
+
+impl Job {
+    fn memory_max(&self) -> u64 {
+        WORKER_MEMORY_BYTES.min(self.node.workers.bytes_max(&self.client))
+    }
+
+    /// If the estimate of its `memory` was too low, the worker runs again with all that one may have.
+    async fn work(
+        &self,
+        task: Task,
+        original: &[Bytes],
+        transform: Transform,
+        mut memory: u64,
+        cost: u64,
+    ) -> Result<Bytes, ImageFailure> {
+        loop {
+            let turn =
+                timeout_at(self.deadline, self.node.workers.acquire(&self.client, memory, cost));
+            let _worker = turn.await.ok().flatten().ok_or(ImageFailure::Overload)?;
+            match self.node.launcher.run(task, original, transform, memory).await {
+                Ok(output) => return Ok(output),
+                Err(RunError::OutOfMemory) if memory < self.memory_max() => {
+                    memory = self.memory_max()
+                }
+                Err(RunError::OutOfMemory) => return Err(ImageFailure::TooLarge),
+                Err(RunError::Failed(failure)) => return Err(failure),
+            }
         }
-    }
-    Err(ImageFailure::Overload)
-}
-
-async fn run(original: &[Bytes], transform: Transform) -> io::Result<Output> {
-    // This is the running program, even after an upgrade has replaced its file.
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("shoal").args([worker::FLAG, &transform.to_string()]).env_clear();
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true);
-    // Spawning blocks until the child has been loaded.
-    let mut child = tokio::task::spawn_blocking(move || command.spawn()).await??;
-    let mut stdin = child.stdin.take().expect("it is piped");
-    for piece in original {
-        stdin.write_all(piece).await?;
-    }
-    drop(stdin);
-    child.wait_with_output().await
-}
-
-/// What is wrong with the image, if `status` says that. A failed allocation aborts.
-fn failure_of(status: ExitStatus) -> Option<ImageFailure> {
-    match status.signal().and_then(Signal::from_named_raw) {
-        Some(Signal::XCPU | Signal::ABORT) => Some(ImageFailure::TooLarge),
-        _ => ImageFailure::ALL
-            .into_iter()
-            .find(|it| status.code() == Some(worker::exit_code(*it).into())),
     }
 }

@@ -21,7 +21,8 @@ pub use origin_headers::OriginHeaders;
 pub use policy::{Scheme, TlsTerms};
 pub use traits::{
     Authenticator, CheckOutcome, Countries, Demand, Encoder, Encoders, FunctionCall, FunctionFault,
-    Functions, Host, ImageProcessor, Interim, Journal, JwtKey, Knowledge, Ledger, Members, Mesh,
-    Mirrored, NoCountries, Noted, OriginAnswer, OriginError, OriginReport, OriginRequest, Origins,
-    Outline, Ownership, Page, PeerAnswer, PeerError, Peers, Purged, Purger, SiteKeys, Store,
+    Functions, Host, ImageClient, ImageJob, ImageProcessor, Interim, Journal, JwtKey, Knowledge,
+    Ledger, Members, Mesh, Mirrored, NoCountries, Noted, OriginAnswer, OriginError, OriginReport,
+    OriginRequest, Origins, Outline, Ownership, Page, PeerAnswer, PeerError, Peers, Purged, Purger,
+    SiteKeys, Store,
 };

@@ -36,7 +36,7 @@ use crate::body::BodyStream;
 
 pub use authenticator::{Authenticator, JwtKey};
 pub use function::{FunctionCall, FunctionFault, Functions};
-pub use images::ImageProcessor;
+pub use images::{ImageClient, ImageJob, ImageProcessor};
 pub use origins::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 pub use store::{Demand, Mirrored, Outline, Ownership, Page, Store};
 

@@ -30,6 +30,13 @@ pub(crate) fn after(world: &World, above: &str, account: &Account) -> String {
     members(world, above, account, (None, None))
 }
 
+/// Gives the last of these `members` another detail, which is its last parameter.
+pub(crate) fn replace_detail(members: &mut String, detail: &str) {
+    if let Some(at) = members.rfind("detail=") {
+        members.replace_range(at + "detail=".len().., detail);
+    }
+}
+
 /// The `X-Cache` of a response that a function has made, or failed to make.
 pub fn by_function(detail: &str) -> HeaderValue {
     let said = HeaderValue::try_from([detail, " from shoal"].concat());

@@ -23,8 +23,12 @@ use crate::message::Response;
 use crate::obtain::{self, Probe, obtain};
 use crate::race::within;
 use crate::representation::Representation;
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 use crate::{resize, respond};
+
+pub use crate::obtain::original::lacks_only_a_lifetime;
+pub use crate::resize::{forbid_storing, original_bytes};
 
 /// How long an edge does not ask again for a size that it has not got.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
@@ -33,23 +37,24 @@ const CONVERSION_RETRY_AFTER: Duration = Duration::from_secs(60);
 /// How long a viewer who asked for the original waits for a stale conversion to be revalidated.
 const OPTIONAL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The response with `transform` of the image that `original` asks for, if memory has it.
+/// The response with `transform` of the image that `original` asks for, if memory has it. A
+/// `detail` is for `Cache-Status`.
 pub fn probe(
     world: &Arc<World>,
     original: &CacheRequest,
-    transform: Transform,
+    (transform, detail): (Transform, Option<&'static str>),
     account: &mut Account,
 ) -> Option<Response> {
     let request = original.clone().with_image(Some(transform));
     let Probe::Hit(found) = obtain::probe(world, &request, account) else { return None };
-    Some(respond(world, &request, found, account))
+    Some(respond(world, &request, found, detail, account))
 }
 
 /// The same from anywhere. After [`Failure::Image`], the viewer is to get the original.
 pub async fn fetch(
     world: &Arc<World>,
     original: &CacheRequest,
-    transform: Transform,
+    (transform, detail): (Transform, Option<&'static str>),
     account: &mut Account,
 ) -> Result<Response, CacheError> {
     let request = original.clone().with_image(Some(transform));
@@ -72,7 +77,22 @@ pub async fn fetch(
     if let Err(CacheError::Failed(Failure::Image(failure))) = found {
         marks.set(mark, failure, world.host.now(), RETRY_AFTER);
     }
-    Ok(respond(world, &request, found?, account))
+    Ok(respond(world, &request, found?, detail, account))
+}
+
+/// Resizes a `response` of the pass path for its viewer alone. After a failure, it is as it was.
+pub async fn resize_passed(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    transform: Transform,
+    response: &mut UpstreamResponse,
+) -> Result<(), ImageFailure> {
+    if response.head.status == StatusCode::OK && request.method == Method::GET {
+        resize::apply(world, request, transform, response, None).await?;
+        let original = original_bytes(&response.head.headers);
+        count(world, request, response.head.status, original, response.body_bytes);
+    }
+    Ok(())
 }
 
 /// Gets `transform` of the `original` that answers `request`, for later viewers.
@@ -83,7 +103,11 @@ pub fn prefetch(
     transform: Transform,
 ) {
     let head = original.head();
-    if head.status != StatusCode::OK
+    // The conversion would have to ask the origin for a copy that is never fresh.
+    let terms = original.storability(request).anonymous;
+    let is_lasting = terms.is_ok_and(|it| !it.no_cache && !it.lifetime.is_zero());
+    if !is_lasting
+        || head.status != StatusCode::OK
         || !original.is_shared()
         || !policy::image::is_convertible(&head.headers)
         || caching::forbids_transform(&head.headers)
@@ -129,17 +153,27 @@ fn respond(
     world: &Arc<World>,
     request: &CacheRequest,
     found: Representation,
+    detail: Option<&'static str>,
     account: &mut Account,
 ) -> Response {
-    let original_bytes = resize::original_bytes(&found.head().headers);
+    account.detail = detail.or(account.detail);
+    let original_bytes = original_bytes(&found.head().headers);
     let response = respond::to_viewer(world, request, found, true, account);
-    if let (StatusCode::OK, Some(original), Some(sent @ 1..)) =
-        (response.status, original_bytes, response.body.bytes())
-    {
+    count(world, request, response.status, original_bytes, response.body.bytes());
+    response
+}
+
+fn count(
+    world: &World,
+    request: &CacheRequest,
+    status: StatusCode,
+    original: Option<u64>,
+    sent: Option<u64>,
+) {
+    if let (StatusCode::OK, Some(original), Some(sent @ 1..)) = (status, original, sent) {
         world.fills.images.counts.add(request.site(), |counts| {
             counts.responses += 1;
             counts.saved_bytes += original.saturating_sub(sent);
         });
     }
-    response
 }

@@ -6,7 +6,7 @@ mod attempt;
 mod collapse;
 mod wait;
 mod compare;
-mod original;
+pub(crate) mod original;
 
 use std::borrow::Cow;
 use std::sync::Arc;

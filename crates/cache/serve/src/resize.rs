@@ -2,14 +2,13 @@
 
 mod recipe;
 
-use std::mem;
 use std::sync::Arc;
 
 use http::header::{
-    CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_NONE_MATCH, LAST_MODIFIED,
+    CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, EXPIRES, IF_NONE_MATCH,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use model::image::{Format, ImageFailure};
+use model::image::{Format, ImageFailure, Transform};
 use model::limits::images::FILE_BYTES_MAX;
 use ports::Body;
 
@@ -21,12 +20,11 @@ use crate::world::World;
 use recipe::Job;
 
 const ORIGINAL_BYTES: HeaderName = HeaderName::from_static("shoal-original-bytes");
-/// What a result does not inherit. Without a date, `If-Range` cannot confuse a result with its original.
-static OF_THE_ORIGINAL: [HeaderName; 9] = [
+/// What a result does not inherit. It keeps `Last-Modified`, by which caches guess its lifetime.
+static OF_THE_ORIGINAL: [HeaderName; 8] = [
     CONTENT_ENCODING,
     CONTENT_LENGTH,
     CONTENT_TYPE,
-    LAST_MODIFIED,
     HeaderName::from_static("content-digest"),
     HeaderName::from_static("content-md5"),
     HeaderName::from_static("digest"),
@@ -35,44 +33,76 @@ static OF_THE_ORIGINAL: [HeaderName; 9] = [
 ];
 
 /// The size of the original, if `response` is a result.
-pub(crate) fn original_bytes(response: &HeaderMap) -> Option<u64> {
+pub fn original_bytes(response: &HeaderMap) -> Option<u64> {
     response.get(ORIGINAL_BYTES)?.to_str().ok()?.parse().ok().filter(|it| *it <= FILE_BYTES_MAX)
 }
 
-/// Gives the `response` the size and format that `request` asks for.
+/// Keeps all caches from storing an original that stands in for a size.
+pub fn forbid_storing(response: &mut HeaderMap) {
+    response.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response.remove(EXPIRES);
+    response.remove("cdn-cache-control");
+}
+
+/// Gives a 200 the size and format of `transform`. Only with a `lineage` is the work shared; without
+/// one, `response` can still be sent after a failure.
 ///
 /// The `ETag` has two hashes. That of the original and the transform confirms a copy without any
 /// computation. That of the result makes it strong, since CPUs may round differently.
 pub(crate) async fn apply(
     world: &Arc<World>,
     request: &CacheRequest,
-    mut response: Box<UpstreamResponse>,
-    lineage: Lineage,
-) -> Result<Box<UpstreamResponse>, ImageFailure> {
-    let transform = request.headers.metadata.image.ok_or(ImageFailure::Unchanged)?;
-    let body = mem::replace(&mut response.body, Body::Empty);
-    let headers = &mut response.head.headers;
+    transform: Transform,
+    response: &mut UpstreamResponse,
+    lineage: Option<Lineage>,
+) -> Result<(), ImageFailure> {
+    let headers = &response.head.headers;
     if caching::forbids_transform(headers) || !policy::image::may_be_supported(headers) {
         return Err(ImageFailure::Unchanged);
     }
-    let job = Job::read(world, request.site(), transform, headers, body).await?;
-    OF_THE_ORIGINAL.iter().for_each(|name| drop(headers.remove(name)));
-    headers.insert(ORIGINAL_BYTES, job.bytes.into());
-    let prefix = format!("\"{}-", job.key);
+    let mut job = Job::read(world, request, transform, response).await?;
+    let original_bytes = job.bytes;
+    let prefix = policy::image::tag_prefix(&job.key);
     let known = request.headers.get(IF_NONE_MATCH);
     if let Some(etag) = known.filter(|it| it.as_bytes().starts_with(prefix.as_bytes())) {
-        headers.insert(ETAG, etag.clone());
         response.head.status = StatusCode::NOT_MODIFIED;
-        response.body_bytes = Some(0);
-        return Ok(response);
+        replace_body(response, original_bytes, etag.clone(), Body::Empty);
+        return Ok(());
     }
-    let result = job.result(world, request, lineage).await?;
-    let format = Format::of(&result).ok_or(ImageFailure::Damaged)?;
+    let original = std::mem::replace(&mut response.body, Body::Empty);
+    let result = match lineage {
+        Some(lineage) => {
+            drop(original);
+            job.shared_result(world, request, lineage).await?
+        }
+        None => match job.own_result(world, request).await {
+            Ok(result) => result,
+            Err(failure) => {
+                response.body = original.holding(job.work, |_, _| {});
+                return Err(failure);
+            }
+        },
+    };
+    let media_type = Format::of(&result).map_or("application/octet-stream", Format::media_type);
     let etag = format!("{prefix}{}\"", &blake3::hash(&result).to_hex()[..16]);
-    headers.insert(ETAG, HeaderValue::try_from(etag).expect("hashes are printable"));
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(format.media_type()));
-    headers.insert(CONTENT_LENGTH, result.len().into());
-    response.body_bytes = Some(result.len() as u64);
-    response.body = Body::from_bytes(result);
-    Ok(response)
+    let etag = HeaderValue::try_from(etag).expect("hashes are printable");
+    let length = result.len();
+    replace_body(response, original_bytes, etag, Body::from_bytes(result));
+    response.head.headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
+    response.head.headers.insert(CONTENT_LENGTH, length.into());
+    Ok(())
+}
+
+fn replace_body(
+    response: &mut UpstreamResponse,
+    original_bytes: u64,
+    etag: HeaderValue,
+    body: Body,
+) {
+    let headers = &mut response.head.headers;
+    OF_THE_ORIGINAL.iter().for_each(|name| drop(headers.remove(name)));
+    headers.insert(ORIGINAL_BYTES, original_bytes.into());
+    headers.insert(ETAG, etag);
+    response.body_bytes = body.bytes();
+    response.body = body;
 }

@@ -1,14 +1,13 @@
 //! Asks the cache for the response to a request that it may answer.
 
+mod images;
+
 use std::sync::Arc;
 
-use model::image::{ImageFailure, Transform};
 use ports::Account;
 use ports::account::Source;
-use serve::failure::CacheError;
 use serve::viewer::{self, Probe, Representation, Unserved};
 use serve::{CacheRequest, Response, image};
-use wire::exchange::Failure;
 
 use crate::decision::{Handler, Lookup, PassReason};
 use crate::refusal::Refusal;
@@ -28,9 +27,14 @@ pub(crate) fn probe(
     lookup: &mut Lookup,
     account: &mut Account,
 ) -> Option<Outcome> {
-    if let Some(transform) = lookup.image {
-        return image::probe(&edge.world, &lookup.request, transform, account)
-            .map(Outcome::Response);
+    if let Some(wanted) = &lookup.image {
+        return image::probe(
+            &edge.world,
+            &lookup.request,
+            (wanted.transform, wanted.detail),
+            account,
+        )
+        .map(Outcome::Response);
     }
     match viewer::probe(&edge.world, &lookup.request, account) {
         Probe::Hit(obtained) => {
@@ -57,12 +61,10 @@ pub(crate) async fn fetch(
     let world = &edge.world;
     viewer::catch_up(world, &mut lookup.request).await;
     let mut image_failure = None;
-    if let Some(transform) = lookup.image {
-        match Box::pin(image::fetch(world, &lookup.request, transform, account)).await {
-            Err(CacheError::Failed(Failure::Image(failure))) => {
-                image_failure = Some((transform, failure))
-            }
-            result => return Ok(Outcome::Response(result?)),
+    if let Some(wanted) = lookup.image.take() {
+        match Box::pin(images::fetch(world, &lookup.request, &wanted, handler, account)).await? {
+            Ok(response) => return Ok(Outcome::Response(response)),
+            Err(failure) => image_failure = Some((wanted.transform, failure)),
         }
     }
     // With credentials, it is not known yet whether segments may be shared.
@@ -72,8 +74,11 @@ pub(crate) async fn fetch(
     match viewer::fetch(world, &lookup.request, lookup.is_polled, account).await {
         Ok(obtained) => {
             if let Some((transform, failure)) = image_failure {
-                *handler =
-                    note_original(edge, &lookup.request, &obtained, transform, failure, account);
+                if transform.is_optional() {
+                    image::prefetch(world, &lookup.request, &obtained, transform);
+                } else {
+                    *handler = images::note_original(world, &lookup.request, failure, account);
+                }
             }
             if prefetches(lookup) && obtained.is_shared() {
                 prefetch::after_shared(edge, &lookup.request, &obtained);
@@ -114,28 +119,6 @@ pub(crate) fn last_copy(
 ) -> Option<Response> {
     let copy = viewer::last_copy(&edge.world, request, account)?;
     Some(viewer::respond(&edge.world, request, copy, true, account)).filter(|it| it.status == 200)
-}
-
-/// Notes that the viewer gets the `original` in place of `transform`.
-fn note_original(
-    edge: &Edge,
-    request: &CacheRequest,
-    original: &Representation,
-    transform: Transform,
-    failure: ImageFailure,
-    account: &mut Account,
-) -> Handler {
-    if transform.is_optional() {
-        image::prefetch(&edge.world, request, original, transform);
-        return Handler::Cache;
-    }
-    account.detail = Some(failure.as_str());
-    if failure == ImageFailure::Unchanged {
-        return Handler::Cache;
-    }
-    let counts = &edge.world.fills.images.counts;
-    counts.add(&request.resolved.distribution.name, |it| it.fallbacks += 1);
-    Handler::ImageFallback
 }
 
 /// An error page is no part of a video, even if its path has a number.

@@ -4,8 +4,8 @@ use std::mem;
 
 use http::header::{COOKIE, LOCATION, ORIGIN};
 use http::{HeaderName, HeaderValue};
-use model::CacheKey;
 use model::image::Transform;
+use model::{CacheKey, Path};
 use policy::bypass;
 use policy::purge::Dialect;
 use ports::Account;
@@ -38,6 +38,8 @@ pub(crate) enum Handler {
     Cache,
     /// The same with an original, in place of an image that cannot be made now.
     ImageFallback,
+    /// The origin's `/_next/image`, for what this mesh cannot resize.
+    ImageOptimizer,
     /// On the pass path.
     Origin,
 }
@@ -74,12 +76,21 @@ pub(crate) struct Lookup {
     /// False for a fragment, which is only polled while its viewer reads the page.
     pub(crate) is_polled: bool,
     /// Set if the viewer wants another size or format than `request` gives.
-    pub(crate) image: Option<Transform>,
+    pub(crate) image: Option<Box<ImageLookup>>,
     /// Set if the URL is in the sample for advice.
     pub(crate) clue: Option<Clue>,
     /// The lines of `Cookie`, `Cache-Control`, `Pragma` and `Origin` as they were sent, if the cache
     /// ignores anything in them.
     sent: Vec<(HeaderName, HeaderValue)>,
+}
+
+/// The size and format that a viewer wants.
+pub(crate) struct ImageLookup {
+    pub(crate) transform: Transform,
+    /// For `Cache-Status`.
+    pub(crate) detail: Option<&'static str>,
+    /// The viewer's `/_next/image`, if the origin may be asked for it.
+    pub(crate) optimizer_url: Option<Path>,
 }
 
 /// What the cache has in place of the lines that were sent: at most one line for each name.

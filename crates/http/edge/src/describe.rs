@@ -90,6 +90,7 @@ pub(crate) fn describe(
         rule_effects: None,
         other_behaviors: Vec::new(),
         nextjs_url: None,
+        passed_image: None,
         dictionary: None,
         consistency: Consistency::Leased,
     })))

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use http::header::{CACHE_CONTROL, EXPIRES, LOCATION, RANGE, VARY};
+use http::header::{LOCATION, RANGE, VARY};
 use http::{HeaderValue, StatusCode, Version};
 use model::behavior::Methods;
 use model::image::{Fit, Format, Transform};
-use model::{Attributes, Path};
+use model::protocol::IMAGE_URLS_PROTOCOL;
+use model::{Attributes, CacheBehavior, Path};
 use policy::Denied;
 use policy::image::ImageRequest;
-use policy::signed::is_signed_for_origin;
 use ports::Account;
 use ports::resolved::Resolved;
-use serve::Response;
+use serve::{Response, World};
 
 use crate::decision::Handler;
 use crate::refusal::{Refusal, RuleAnswer};
@@ -23,6 +23,8 @@ use crate::request::ViewerRequest;
 pub(crate) struct ImagePlan {
     pub(crate) wanted: ImageRequest,
     is_nextjs: bool,
+    /// Whether the origin's optimizer would give the same source to this viewer.
+    pub(crate) may_ask_optimizer: bool,
 }
 
 /// The image that a request for Next.js's `/_next/image` names.
@@ -86,28 +88,32 @@ pub(crate) fn go_on_with(
         // Logs would not find a token in its encoded form.
         account.note_path(&request.resolved);
     }
-    Ok(ImagePlan { wanted, is_nextjs: true })
+    Ok(ImagePlan { wanted, is_nextjs: true, may_ask_optimizer: false })
 }
 
 /// Takes the parameters out of the URL. A purge of the viewer's URL still covers its response, and
 /// so does one of any URL that is rounded to the same size.
 pub(crate) fn take_parameters(
+    world: &World,
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<ImagePlan>, Refusal> {
+    let Some((mut wanted, rest)) = parse(request)? else { return Ok(None) };
+    let is_nextjs = request.nextjs_url.is_some();
+    if let Some(transform) = &mut wanted.transform {
+        transform.has_nextjs_lifetime =
+            is_nextjs && !transform.is_optional() && !is_guarded(request);
+        if *transform != transform.without_flags() && !world.all_speak(IMAGE_URLS_PROTOCOL) {
+            *transform = transform.without_flags();
+        }
+    }
     let ViewerRequest { resolved, nextjs_url, headers, sent, .. } = request;
+    if policy::image::resumes_by_date(headers) {
+        headers.remove(RANGE);
+    }
     let path = &resolved.requested_url.path;
-    let applies = |it: &&_| {
-        nextjs_url.is_some()
-            || policy::image::is_image(it, path)
-                && !is_signed_for_origin(path, headers)
-                && !is_drupal_style(path)
-    };
-    let Some(settings) = resolved.distribution.images.settings().filter(applies) else {
-        return Ok(None);
-    };
-    let parsed = policy::image::parse(settings, nextjs_url.as_ref().unwrap_or(path), headers);
-    let (wanted, rest) = parsed.map_err(|error| bad_request(&error.to_string()))?;
+    let may_ask_optimizer =
+        is_nextjs && resolved.viewer_path().is_none() && resolved.detour().is_none();
     if let Some(url) = nextjs_url {
         // Copies name their earlier URLs, so one with a token that a guard has removed is left out.
         let sent_query = sent.target.split_once('?').map(|(_, query)| query);
@@ -124,13 +130,53 @@ pub(crate) fn take_parameters(
             *resolved = resolved.with_other_urls([size]);
         }
     }
-    Ok(Some(ImagePlan { wanted, is_nextjs: nextjs_url.is_some() }))
+    Ok(Some(ImagePlan { wanted, is_nextjs, may_ask_optimizer }))
+}
+
+/// Has the response to a request that takes the pass path resized. Its URL stays as it is.
+pub(crate) fn plan_for_pass(request: &mut ViewerRequest) -> Option<ImagePlan> {
+    let (wanted, _) = parse(request).ok()??;
+    request.passed_image = Some(wanted.transform.filter(|it| !it.is_optional())?);
+    request.headers.remove(RANGE);
+    Some(ImagePlan { wanted, is_nextjs: request.nextjs_url.is_some(), may_ask_optimizer: false })
+}
+
+/// What `request` wants, and its path without the parameters; `None` if they do not count.
+fn parse(request: &ViewerRequest) -> Result<Option<(ImageRequest, Path)>, Refusal> {
+    let ViewerRequest { resolved, nextjs_url, headers, .. } = request;
+    let path = &resolved.requested_url.path;
+    let applies = |it: &&_| {
+        nextjs_url.is_some()
+            || policy::image::is_image(it, path) && policy::signed::is_unsigned_image(path, headers)
+    };
+    let Some(settings) = resolved.distribution.images.settings().filter(applies) else {
+        return Ok(None);
+    };
+    let parsed = policy::image::parse(settings, nextjs_url.as_ref().unwrap_or(path), headers);
+    parsed.map(Some).map_err(|error| bad_request(&error.to_string()))
+}
+
+/// Whether a password, a signature or a function decides who gets the source of `request`.
+fn is_guarded(request: &ViewerRequest) -> bool {
+    let rules = &request.site().rules;
+    let mut applied = request.rule_effects.iter().flat_map(|it| &it.applied);
+    let mut behaviors = request.others().map(|(_, it)| it).chain([request.behavior()]);
+    applied.any(|index| rules[*index].auth().is_some()) || behaviors.any(has_guard)
+}
+
+pub(crate) fn has_guard(behavior: &CacheBehavior) -> bool {
+    !behavior.trusted_key_groups.is_empty() || behavior.request_function().is_some()
 }
 
 impl ImagePlan {
-    /// Refuses content other than a raster image at `/_next/image`.
-    pub(crate) fn check_type(self, response: &mut Response) -> Result<(), Refusal> {
-        let is_content = self.is_nextjs && response.status.is_success();
+    /// Refuses content other than a raster image at `/_next/image`, unless the origin gives it there.
+    pub(crate) fn check_type(
+        self,
+        response: &mut Response,
+        handler: Handler,
+    ) -> Result<(), Refusal> {
+        let is_content =
+            self.is_nextjs && handler != Handler::ImageOptimizer && response.status.is_success();
         if is_content && !policy::image::is_raster(response.headers.unpacked()) {
             return Err(bad_request("the parameter url must name a raster image"));
         }
@@ -150,9 +196,7 @@ impl ImagePlan {
             *location = longer;
         }
         if handler == Handler::ImageFallback {
-            headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-            headers.remove(EXPIRES);
-            headers.remove("cdn-cache-control");
+            serve::image::forbid_storing(headers);
         }
     }
 
@@ -169,13 +213,8 @@ impl ImagePlan {
     }
 }
 
-/// Drupal resizes these itself, and has a hash in `h`.
-fn is_drupal_style(path: &Path) -> bool {
-    path.query().is_some_and(|query| query.split('&').any(|it| it.starts_with("itok=")))
-}
-
 fn describe(transform: Transform) -> String {
-    let Transform { width, height, fit, quality, format } = transform;
+    let Transform { width, height, fit, quality, format, .. } = transform;
     let [width, height] =
         [width, height].map(|it| if it == 0 { "any".into() } else { it.to_string() });
     let size = match fit {

@@ -6,6 +6,7 @@ use caching::Expectation;
 use http::header::RANGE;
 use http::{HeaderMap, Method, Version};
 use model::fields::HeadSize;
+use model::image::Transform;
 use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
 use model::rule::Variables;
 use model::{
@@ -91,6 +92,8 @@ pub(crate) struct ViewerRequest {
     pub(crate) other_behaviors: Vec<OtherBehavior>,
     /// The viewer's `/_next/image`, if `resolved` is the source that it names.
     pub(crate) nextjs_url: Option<Path>,
+    /// Set if its response is to be resized on the pass path.
+    pub(crate) passed_image: Option<Transform>,
     /// End-to-end headers.
     pub(crate) headers: RequestHeaders,
     pub(crate) body: Body,
@@ -164,6 +167,7 @@ impl ViewerRequest {
             rule_effects: None,
             other_behaviors: Vec::new(),
             nextjs_url: None,
+            passed_image: None,
             dictionary: None,
             consistency: Consistency::Leased,
         }

@@ -4,17 +4,19 @@ mod nextjs;
 mod parameters;
 
 use http::HeaderMap;
-use http::header::{ACCEPT, CONTENT_DISPOSITION, CONTENT_TYPE, RANGE};
+use http::header::{
+    ACCEPT, CONTENT_DISPOSITION, CONTENT_TYPE, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, RANGE,
+};
 use model::image::{Fit, Format, Transform};
 use model::images::ImageSettings;
-use model::{Host, Path};
+use model::{CacheKey, Host, Path};
 
 use crate::encoding::weight_of;
 use crate::{accept, behavior};
 
 pub use nextjs::{NextjsUrl, nextjs_url};
-pub use parameters::BadParameter;
 use parameters::Parameters;
+pub use parameters::{BadParameter, Substitute};
 
 /// The quality of a conversion that nobody has asked for, which must not show.
 const CONVERSION_QUALITY: u16 = 85;
@@ -26,6 +28,8 @@ pub struct ImageRequest {
     pub transform: Option<Transform>,
     /// Whether that depends on `Accept`.
     pub is_negotiated: bool,
+    /// Set if it is not quite what the URL asks for.
+    pub substitute: Option<Substitute>,
 }
 
 /// Whether imgix's parameters count in the query of `path`.
@@ -50,15 +54,40 @@ pub fn parse(
     } else {
         // A download keeps the format that its name says, and the bytes that it began with.
         let is_download = accept::wants_page(headers) || headers.contains_key(RANGE);
-        (gets_webp && !is_download).then(|| Transform {
+        // A 304 for the original that the viewer has is shorter than any conversion.
+        let has_original = match headers.get(IF_NONE_MATCH) {
+            Some(etag) => !is_tag_of_result(etag.as_bytes()),
+            None => headers.contains_key(IF_MODIFIED_SINCE),
+        };
+        (settings.convert && gets_webp && !is_download && !has_original).then(|| Transform {
             width: 0,
             height: 0,
             fit: Fit::Original,
             quality: parameters::nearest_quality(settings, CONVERSION_QUALITY),
             format: Some(Format::Webp),
+            demands_format: false,
+            has_nextjs_lifetime: false,
         })
     };
-    Ok((ImageRequest { transform, is_negotiated }, rest))
+    let is_negotiated = is_negotiated && (settings.convert || transform.is_some());
+    Ok((ImageRequest { transform, is_negotiated, substitute: given.substitute }, rest))
+}
+
+/// Whether the `If-Range` of a request is a date. Results have the date of their original, so that
+/// does not say which of them the viewer has begun with.
+pub fn resumes_by_date(headers: &HeaderMap) -> bool {
+    headers.get(IF_RANGE).is_some_and(|it| !it.as_bytes().ends_with(b"\""))
+}
+
+/// The start of the `ETag` of the results with `key`. A hash of their bytes follows.
+pub fn tag_prefix(key: &CacheKey) -> String {
+    format!("\"{key}-")
+}
+
+fn is_tag_of_result(etag: &[u8]) -> bool {
+    let hashes = etag.strip_prefix(b"W/").unwrap_or(etag).split(|byte| b"\"-".contains(byte));
+    let is_hex = |hash: &[u8]| hash.iter().all(u8::is_ascii_hexdigit);
+    hashes.clone().map(<[u8]>::len).eq([0, 16, 16, 0]) && hashes.clone().all(is_hex)
 }
 
 /// A redirect's `location` with the parameters of `request`, if it is an image at `host` without any.
@@ -68,7 +97,7 @@ pub fn redirected(
     host: &Host,
     location: &str,
 ) -> Option<String> {
-    let Transform { width, height, fit, quality, format } =
+    let Transform { width, height, fit, quality, format, .. } =
         request.transform.filter(|it| !it.is_optional())?;
     let target = match location.split_once("//") {
         Some(("" | "http:" | "https:", rest)) => {
@@ -185,6 +214,39 @@ mod tests {
     }
 
     #[test]
+    fn values_of_other_services_get_the_nearest_result() {
+        let headers = HeaderMap::from_iter([(ACCEPT, "image/webp".parse().unwrap())]);
+        for (query, transform, substitute) in [
+            ("width=640&height=0&quality=low&format=auto", "640,0,contain,35,webp", None),
+            ("width=300&height=200&fit=cover", "300,200,cover,75,webp", None),
+            ("w=640&format=webp", "640,0,contain,75,webp,demanded", None),
+            ("fit=300%2C200&zoom=2", "600,400,contain,75,webp", None),
+            ("resize=300,200", "300,200,cover,75,webp", None),
+            ("w=64&h=64&fit=fill", "64,64,contain,75,webp", Some(Substitute::Clip)),
+            ("w=64&h=64&fit=facearea", "64,64,cover,75,webp", Some(Substitute::Crop)),
+            ("w=0.5", "0,0,contain,75,webp", Some(Substitute::FullSize)),
+            ("w=50%25", "0,0,contain,75,webp", Some(Substitute::FullSize)),
+            ("fm=avif", "0,0,contain,75,webp", Some(Substitute::Format)),
+            ("w=64&auto=format,enhance", "64,0,contain,75,webp", Some(Substitute::Unedited)),
+        ] {
+            let path = Path::parse(&format!("/a.jpg?{query}")).unwrap();
+            let (request, rest) = parse(&ImageSettings::default(), &path, &headers).unwrap();
+            let found = (request.transform.unwrap().to_string(), request.substitute, rest.query());
+            assert_eq!(found, (transform.to_owned(), substitute, None), "{query}");
+        }
+        for query in ["format=json", "width=wide", "resize=1,x"] {
+            assert_eq!(parsed(query, "*/*"), Ok((String::new(), format!("/a.jpg?{query}"))));
+        }
+    }
+
+    #[test]
+    fn tag_of_a_result_is_told_from_that_of_an_original() {
+        let result = format!("{}0123456789abcdef\"", tag_prefix(&CacheKey::of(&[])));
+        assert!(is_tag_of_result(result.as_bytes()));
+        assert!(!is_tag_of_result(b"\"65a1b2c3-1f4\""));
+    }
+
+    #[test]
     fn webp_needs_its_own_name_in_accept() {
         for accept in ["*/*", "image/*", "image/webp;q=0"] {
             assert_eq!(parsed("w=64", accept).unwrap().0, "64,0,contain,75,same");
@@ -203,17 +265,7 @@ mod tests {
     #[test]
     fn bad_parameter_is_named() {
         for query in [
-            "w=0",
-            "w=",
-            "w",
-            "w=NaN",
-            "h=-1",
-            "h=1e3",
-            "q=101",
-            "dpr=11",
-            "fit=fill",
-            "fm=gif",
-            "auto=enhance",
+            "w=", "w", "w=NaN", "h=-1", "h=1e3", "q=101", "dpr=11", "fit=best", "fm=doc", "auto=1",
             "w=1&w=2",
         ] {
             let name = query.split('=').next().unwrap();

@@ -14,6 +14,19 @@ pub fn is_signed_for_origin(path: &Path, headers: &RequestHeaders) -> bool {
     headers.contains_key(AUTHORIZATION) && !has_credentials(headers) || names.any(is_signature)
 }
 
+/// Whether an image's parameters may be taken out of the URL of a request with `headers`.
+/// Most kinds of `Authorization` sign it.
+pub fn is_unsigned_image(path: &Path, headers: &RequestHeaders) -> bool {
+    let scheme = headers.get(AUTHORIZATION).and_then(|it| it.to_str().ok()?.split(' ').next());
+    let is_plain = scheme
+        .is_some_and(|it| ["basic", "bearer"].iter().any(|plain| it.eq_ignore_ascii_case(plain)));
+    // Drupal resizes these itself, and has a hash in `h`.
+    let is_drupal_style =
+        path.query().is_some_and(|it| it.split('&').any(|it| it.starts_with("itok=")));
+    let unsigned = RequestHeaders::default();
+    !is_drupal_style && !is_signed_for_origin(path, if is_plain { &unsigned } else { headers })
+}
+
 /// `X-Amz-Signature` and `X-Goog-Signature`, Azure's `sig`, Swift's `temp_url_sig`, and their like.
 fn is_signature(name: &str) -> bool {
     let last_word = name.rsplit(['-', '_']).next().unwrap_or(name);

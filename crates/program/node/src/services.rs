@@ -183,7 +183,7 @@ impl Services {
             ask_self: serve::peer::answer_self,
             limiter: Default::default(),
             encoders: Some(Arc::new(encoding::Codecs)),
-            image_processor: Some(Arc::new(images::Workers::default())),
+            image_processor: Some(Arc::new(images::Workers::new(config.cache.image_memory_bytes))),
         });
         cache_port.connect(&world);
         let edge_ports = edge::Ports {

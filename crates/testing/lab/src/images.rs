@@ -4,24 +4,49 @@ use std::future::ready;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use model::DistributionName;
 use model::image::{ImageFailure, Transform};
+use model::limits::images::FILE_BYTES_MAX;
+use ports::{ImageClient, ImageJob};
 
 /// Its result is the start of a WebP file, the transform, and the first 200 bytes of the original.
 /// An original that is the name of a failure gives that failure.
 pub(crate) struct TextImages;
 
+/// The original, once it is inspected, and the result.
+#[derive(Default)]
+struct TextJob {
+    original: String,
+    result: String,
+}
+
 impl ports::ImageProcessor for TextImages {
-    fn transform<'a>(
-        &'a self,
-        _: &'a DistributionName,
-        original: &'a [Bytes],
+    fn admit(
+        &self,
+        _: ImageClient,
+        _: Option<u64>,
+    ) -> BoxFuture<'_, Result<Box<dyn ImageJob>, ImageFailure>> {
+        Box::pin(ready(Ok(Box::<TextJob>::default() as _)))
+    }
+}
+
+impl ImageJob for TextJob {
+    fn bytes_max(&self) -> u64 {
+        FILE_BYTES_MAX
+    }
+
+    fn inspect(
+        &mut self,
+        original: Vec<Bytes>,
         transform: Transform,
-    ) -> BoxFuture<'a, Result<Bytes, ImageFailure>> {
-        let text = String::from_utf8_lossy(&original.concat()).into_owned();
-        let failure = ImageFailure::ALL.into_iter().find(|it| it.as_str() == text);
-        Box::pin(ready(
-            failure.map_or(Ok(format!("RIFF....WEBP {transform} of {text:.200}").into()), Err),
-        ))
+    ) -> BoxFuture<'_, Result<String, ImageFailure>> {
+        let transform = transform.without_flags().to_string();
+        self.original = String::from_utf8_lossy(&original.concat()).into_owned();
+        self.result = format!("RIFF....WEBP {transform} of {:.200}", self.original);
+        Box::pin(ready(Ok(transform)))
+    }
+
+    fn run(&mut self) -> BoxFuture<'_, Result<Bytes, ImageFailure>> {
+        let failure = ImageFailure::ALL.into_iter().find(|it| it.as_str() == self.original);
+        Box::pin(ready(failure.map_or(Ok(self.result.clone().into()), Err)))
     }
 }

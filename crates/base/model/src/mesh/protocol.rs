@@ -1,6 +1,7 @@
 //! What nodes must speak to read a part of a command. `wire` has the protocols themselves.
 
-/// The first protocol with [`Scope::Path`](crate::Scope::Path) and the key `nextjs_images`.
+/// The first protocol with [`Scope::Path`](crate::Scope::Path), the keys `nextjs_images` and
+/// `images.convert`, and the flags of a [`Transform`](crate::image::Transform).
 pub const IMAGE_URLS_PROTOCOL: u16 = 7;
 
 /// Settings of earlier protocols are written whatever the members speak, as their releases did.

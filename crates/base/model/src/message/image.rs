@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+const DEMANDS_FORMAT: &str = "demanded";
+const NEXTJS: &str = "nextjs";
+
 /// A size and format of an image, in canonical form. Its text is part of cache keys and protocol 6.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Transform {
@@ -15,6 +18,11 @@ pub struct Transform {
     pub quality: u8,
     /// `None` for JPEG or PNG, whichever is closer to the original.
     pub format: Option<Format>,
+    /// Whether the URL names the format, so that an original in another one will not do. Since
+    /// protocol 7.
+    pub demands_format: bool,
+    /// Whether the result lives as long as one of Next.js's optimizer. Since protocol 7.
+    pub has_nextjs_lifetime: bool,
 }
 
 /// How an image gets its size. It is never enlarged.
@@ -39,7 +47,8 @@ pub enum Format {
 /// Why there is no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ImageFailure {
-    /// It is to stay as it is: an animation, another format, `no-transform`, or no gain.
+    /// It is to stay as it is: an animation, another format, `no-transform`, no gain, or a loss
+    /// that nobody has asked for.
     Unchanged,
     /// It cannot be decoded.
     Damaged,
@@ -52,8 +61,11 @@ pub enum ImageFailure {
 impl Transform {
     /// The inverse of its `Display`.
     pub fn parse(text: &str) -> Option<Transform> {
+        let mut words = text.split(',');
         let [width, height, fit, quality, format] =
-            Vec::from_iter(text.split(',')).try_into().ok()?;
+            [(); 5].map(|()| words.next().unwrap_or_default());
+        let flags = Vec::from_iter(words);
+        flags.iter().all(|it| [DEMANDS_FORMAT, NEXTJS].contains(it)).then_some(())?;
         let fits = [Fit::Contain, Fit::Cover, Fit::Original];
         let formats = [None, Some(Format::Jpeg), Some(Format::Png), Some(Format::Webp)];
         Some(Transform {
@@ -62,7 +74,15 @@ impl Transform {
             fit: fits.into_iter().find(|it| it.as_str() == fit)?,
             quality: quality.parse().ok()?,
             format: formats.into_iter().find(|it| format_name(*it) == format)?,
+            demands_format: flags.contains(&DEMANDS_FORMAT),
+            has_nextjs_lifetime: flags.contains(&NEXTJS),
         })
+    }
+
+    /// The same without what only protocol 7 knows.
+    #[must_use]
+    pub fn without_flags(self) -> Transform {
+        Transform { demands_format: false, has_nextjs_lifetime: false, ..self }
     }
 
     /// Whether the original answers its viewer as well.
@@ -73,8 +93,10 @@ impl Transform {
 
 impl fmt::Display for Transform {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Transform { width, height, fit, quality, format } = *self;
-        write!(f, "{width},{height},{},{quality},{}", fit.as_str(), format_name(format))
+        let Transform { width, height, fit, quality, format, .. } = *self;
+        write!(f, "{width},{height},{},{quality},{}", fit.as_str(), format_name(format))?;
+        let flags = [(self.demands_format, DEMANDS_FORMAT), (self.has_nextjs_lifetime, NEXTJS)];
+        flags.into_iter().filter(|(is_set, _)| *is_set).try_for_each(|(_, it)| write!(f, ",{it}"))
     }
 }
 
@@ -144,11 +166,18 @@ mod tests {
             "64,48,cover,50,jpeg",
             "0,0,original,85,png",
             "0,9,contain,1,same",
+            "64,0,contain,75,webp,demanded,nextjs",
         ] {
             assert_eq!(Transform::parse(text).unwrap().to_string(), text);
         }
-        for text in ["", "1,1,cover,1", "1,1,fill,1,png", "1,1,cover,1,gif", "65536,1,cover,1,png"]
-        {
+        for text in [
+            "",
+            "1,1,cover,1",
+            "1,1,fill,1,png",
+            "1,1,cover,1,gif",
+            "1,1,cover,1,png,x",
+            "65536,1,cover,1,png",
+        ] {
             assert_eq!(Transform::parse(text), None);
         }
     }

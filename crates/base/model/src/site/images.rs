@@ -41,6 +41,10 @@ pub struct ImageSettings {
     /// The paths of images that do not end in `.jpg`, `.jpeg`, `.png` or `.webp`.
     #[cfg_attr(feature = "schema", schema(max_items = 64))]
     pub paths: Vec<PathPattern>,
+    /// Whether a JPEG or PNG without any parameter is sent as WebP, if that is smaller.
+    #[cfg_attr(feature = "schema", schema(default = true))]
+    #[serde(skip_serializing_if = "Clone::clone")]
+    pub convert: bool,
 }
 
 impl Images {
@@ -68,7 +72,12 @@ impl Default for Images {
 
 impl Default for ImageSettings {
     fn default() -> ImageSettings {
-        ImageSettings { sizes: SIZES.into(), qualities: QUALITIES.into(), paths: Vec::new() }
+        ImageSettings {
+            sizes: SIZES.into(),
+            qualities: QUALITIES.into(),
+            paths: Vec::new(),
+            convert: true,
+        }
     }
 }
 

@@ -1,19 +1,17 @@
-//! The recipe of an image. Its key is the hash of the original, so further URLs for the same file,
-//! such as those with a random query, cause no further computation.
+//! The recipe of an image. Its key has the hash of the original and the geometry of the result, so
+//! further URLs for the same file or the same pixels cause no further computation.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use caching::Coding;
-use futures_util::{FutureExt, StreamExt};
-use http::HeaderMap;
+use futures_util::{FutureExt, StreamExt, stream};
+use model::CacheKey;
 use model::image::{ImageFailure, Transform};
-use model::limits::images::{FILE_BYTES_MAX, JOB_BYTES_MIN, QUEUE_BYTES_MAX};
-use model::limits::versioned::DICTIONARY_BYTES_MAX;
-use model::{CacheKey, DistributionName};
 use ports::body::Cut;
-use ports::{Body, Chunk, DerivedKind};
+use ports::{Body, Chunk, DerivedKind, ImageClient, ImageJob};
 
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::derived::input::{self, Encoded};
@@ -21,8 +19,8 @@ use crate::derived::{self, IMAGE};
 use crate::fill::sources::Computed;
 use crate::lend;
 use crate::lineage::Lineage;
-use crate::quota::QuotaPermit;
 use crate::race::yield_now;
+use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
 /// How long a file is not tried again after a worker has refused it.
@@ -30,120 +28,151 @@ const FAILURE_TTL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// An original in memory, and what to make of it.
 pub(super) struct Job {
+    /// That of the original's bytes and the transform.
     pub(super) key: CacheKey,
     pub(super) bytes: u64,
-    site: DistributionName,
+    hash: blake3::Hash,
     transform: Transform,
     original: Encoded,
-    _memory: QuotaPermit,
+    pub(super) work: Box<dyn ImageJob>,
 }
 
 impl Job {
-    /// Reads and hashes the `body` of a response with `headers`.
+    /// Waits for memory, and reads and hashes the body of `response`. That can still be sent afterwards.
     pub(super) async fn read(
         world: &World,
-        site: &DistributionName,
+        request: &CacheRequest,
         transform: Transform,
-        headers: &HeaderMap,
-        body: Body,
+        response: &mut UpstreamResponse,
     ) -> Result<Job, ImageFailure> {
-        let announced = body.bytes().unwrap_or_default();
-        let mut memory = world.fills.images.input_bytes.empty_permit(site);
-        let mut original = Encoded { pieces: Vec::new(), coding: Coding::of(headers) };
+        let processor = world.image_processor.as_ref().ok_or(ImageFailure::Unchanged)?;
+        let coding = Coding::of(&response.head.headers);
+        let site = request.site();
+        let client = ImageClient {
+            site: site.clone(),
+            party: request.party,
+            is_background: transform.is_optional(),
+        };
+        let bytes = response.body.bytes();
+        let work = processor.admit(client, bytes.filter(|_| coding.is_none())).await?;
+        let mut rest = mem::replace(&mut response.body, Body::Empty).into_stream().fuse();
         let mut hasher = Box::new(blake3::Hasher::new());
-        let mut stream = body.into_stream();
-        while let Some(chunk) = stream.next().await {
-            let Chunk::Data(piece) = chunk.map_err(|_| ImageFailure::Damaged)? else { continue };
-            let bytes = hasher.update(&piece).count().max(announced);
-            if bytes > FILE_BYTES_MAX {
-                return Err(ImageFailure::TooLarge);
-            } else if !memory.resize(bytes) {
-                return Err(ImageFailure::Overload);
+        let mut pieces = Vec::new();
+        let mut error = None;
+        while hasher.count() <= work.bytes_max() && error.is_none() {
+            match rest.next().await {
+                Some(Ok(Chunk::Data(piece))) => {
+                    hasher.update(&piece);
+                    pieces.push(piece);
+                }
+                Some(Ok(Chunk::Trailers(_))) => {}
+                Some(Err(broken)) => error = Some(broken),
+                None => break,
             }
-            original.pieces.push(piece);
             yield_now().await;
         }
-        let key = CacheKey::of(&[
-            b"image",
-            site.as_str().as_bytes(),
-            hasher.finalize().as_bytes(),
-            transform.to_string().as_bytes(),
-        ]);
+        let is_broken = error.is_some();
+        let read = pieces.clone().into_iter().map(|it| Ok(Chunk::Data(it))).chain(error.map(Err));
+        response.body = Body::Stream { stream: stream::iter(read).chain(rest).boxed(), bytes };
+        if is_broken {
+            return Err(ImageFailure::Damaged);
+        } else if hasher.count() > work.bytes_max() {
+            return Err(ImageFailure::TooLarge);
+        }
+        let hash = hasher.finalize();
+        let text = Transform { has_nextjs_lifetime: false, ..transform }.to_string();
+        let key = key(request, &hash, &text);
         Ok(Job {
             key,
             bytes: hasher.count(),
-            site: site.clone(),
+            hash,
             transform,
-            original,
-            _memory: memory,
+            original: Encoded { pieces, coding },
+            work,
         })
     }
 
+    /// The result for one viewer, which neither uses nor leaves any work for others.
+    pub(super) async fn own_result(
+        &mut self,
+        world: &World,
+        request: &CacheRequest,
+    ) -> Result<Bytes, ImageFailure> {
+        self.inspect(world).await?;
+        self.run(world, request).await
+    }
+
     /// The result from memory, from a computation in progress, or from a new one.
-    pub(super) async fn result(
-        self,
+    pub(super) async fn shared_result(
+        mut self,
         world: &Arc<World>,
         request: &CacheRequest,
         lineage: Lineage,
     ) -> Result<Bytes, ImageFailure> {
-        let key = self.key;
-        let failure = || world.fills.marks.bad_images.get(key, world.host.now());
-        let body = if let Some(failure) = failure() {
-            return Err(failure);
-        } else if let Some(entry) = derived::find(world, request, &key) {
+        let failure = |key| world.fills.marks.bad_images.get(key, world.host.now());
+        failure(self.key).map_or(Ok(()), Err)?;
+        let pixels = self.inspect(world).await.inspect_err(|it| mark(world, self.key, *it))?;
+        let key = key(request, &self.hash, &pixels);
+        failure(key).map_or(Ok(()), Err).inspect_err(|it| mark(world, self.key, *it))?;
+        let body = if let Some(entry) = derived::find(world, request, &key) {
             lend::body(&world.host, &entry, Cut::Whole)
         } else {
             let request = CacheRequest { bypass: CacheBypass::None, ..request.clone() };
-            let compute = || self.compute(world.clone(), lineage).boxed();
+            let compute = || self.compute(world.clone(), request.clone(), key, lineage).boxed();
             IMAGE
                 .fill(world, &request, key, None, compute)
                 .expect("viewers wait for it")
                 .into_body(None)
         };
         let result = body.collect(|_| true).await.ok().flatten();
-        result.ok_or_else(|| failure().unwrap_or(ImageFailure::Overload))
+        result.ok_or_else(|| failure(key).unwrap_or(ImageFailure::Overload))
     }
 
-    async fn compute(self, world: Arc<World>, lineage: Lineage) -> Option<Computed> {
-        match self.run(&world).await {
-            Ok(file) => {
-                world.fills.images.counts.add(&self.site, |counts| counts.computed += 1);
-                Some(Computed {
-                    key: self.key,
-                    kind: DerivedKind::Image,
-                    lineage,
-                    body: Body::from_bytes(file),
-                })
-            }
-            Err(ImageFailure::Overload) => None,
-            Err(failure) => {
-                world.fills.marks.bad_images.set(self.key, failure, world.host.now(), FAILURE_TTL);
-                None
-            }
-        }
+    async fn compute(
+        mut self,
+        world: Arc<World>,
+        request: CacheRequest,
+        key: CacheKey,
+        lineage: Lineage,
+    ) -> Option<Computed> {
+        let file =
+            self.run(&world, &request).await.inspect_err(|it| mark(&world, key, *it)).ok()?;
+        Some(Computed { key, kind: DerivedKind::Image, lineage, body: Body::from_bytes(file) })
     }
 
-    async fn run(&self, world: &World) -> Result<Bytes, ImageFailure> {
-        let processor = world.image_processor.as_ref().ok_or(ImageFailure::Unchanged)?;
-        let mut queued = world.fills.images.queue_bytes.empty_permit(&self.site);
-        let bytes = if self.original.coding.is_some() {
-            DICTIONARY_BYTES_MAX as u64
-        } else {
-            self.bytes.max(JOB_BYTES_MIN)
-        };
-        // Half of the queue is for viewers who wait.
-        let reserve = if self.transform.is_optional() { QUEUE_BYTES_MAX / 2 } else { 0 };
-        if !queued.resize(bytes + reserve) || !queued.resize(bytes) {
-            return Err(ImageFailure::Overload);
-        }
-        let original = self.original.clone();
-        let pieces = match original.coding {
-            None => original.pieces,
-            Some(_) => {
-                let decoded = input::compute(world, move |it| Some(original.decode(it))).await;
-                vec![decoded.ok_or(ImageFailure::Overload)?.ok_or(ImageFailure::TooLarge)?.into()]
+    async fn inspect(&mut self, world: &World) -> Result<String, ImageFailure> {
+        let pieces = mem::take(&mut self.original.pieces);
+        let pieces = match self.original.coding {
+            None => pieces,
+            coding => {
+                let decode =
+                    move |it: &dyn ports::Encoders| Some(Encoded { pieces, coding }.decode(it));
+                let decoded = input::compute(world, decode).await.ok_or(ImageFailure::Overload)?;
+                let fits = |it: &Vec<u8>| it.len() as u64 <= self.work.bytes_max();
+                vec![decoded.filter(fits).ok_or(ImageFailure::TooLarge)?.into()]
             }
         };
-        processor.transform(&self.site, &pieces, self.transform).await
+        self.work.inspect(pieces, self.transform).await
+    }
+
+    async fn run(&mut self, world: &World, request: &CacheRequest) -> Result<Bytes, ImageFailure> {
+        let file = self.work.run().await?;
+        world.fills.images.counts.add(request.site(), |counts| counts.computed += 1);
+        Ok(file)
+    }
+}
+
+fn key(request: &CacheRequest, original: &blake3::Hash, result: &str) -> CacheKey {
+    CacheKey::of(&[
+        b"image",
+        request.site().as_str().as_bytes(),
+        original.as_bytes(),
+        result.as_bytes(),
+    ])
+}
+
+fn mark(world: &World, key: CacheKey, failure: ImageFailure) {
+    if failure != ImageFailure::Overload {
+        world.fills.marks.bad_images.set(key, failure, world.host.now(), FAILURE_TTL);
     }
 }

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use caching::{Unstorable, Why};
 use futures_util::FutureExt;
+use model::image::ImageFailure;
 use ports::Account;
 use ports::account::Verdict;
 use serve::UpstreamResponse;
 use serve::origin::Outgoing;
 use serve::respond::passed;
-use serve::{CacheRequest, Response, World, viewer};
+use serve::{CacheRequest, Response, World, image, viewer};
 use wire::exchange::Failure;
 
 use super::change;
@@ -66,6 +67,15 @@ pub(super) async fn send(
         _ => Some(reason.as_str()),
     };
     account.clue = clue.and_then(|clue| advice::passed(clue, world, for_cache, &mut answer));
+    if let Some(transform) = request.passed_image
+        && let Err(failure) =
+            Box::pin(image::resize_passed(world, for_cache, transform, &mut answer)).await
+    {
+        account.detail = Some(failure.as_str());
+        if failure != ImageFailure::Unchanged {
+            image::forbid_storing(&mut answer.head.headers);
+        }
+    }
     Ok(passed::to_viewer(world, for_cache, *answer, account))
 }
 

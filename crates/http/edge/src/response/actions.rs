@@ -127,7 +127,8 @@ pub(super) fn function<'a>(
 }
 
 pub(super) fn image_type(cx: &mut Exchange, response: &mut Response) {
-    if let Some(Err(refusal)) = cx.progress.image.map(|plan| plan.check_type(response)) {
+    if let Some(Err(refusal)) = cx.progress.image.map(|plan| plan.check_type(response, cx.handler))
+    {
         *response = cx.refuse(refusal);
     }
 }

@@ -10,13 +10,14 @@ use model::Freshness;
 use model::limits::CONFIRM;
 use policy::Unencryptable;
 use policy::cors::is_allowed_preflight;
+use policy::image::Substitute;
 use policy::readings::usual_spellings;
 use ports::{Body, authenticates_connection};
 use serve::cache_status;
 use serve::{Consistency, Response, trace, viewer};
 
 use super::{Context, Flow, image_guards};
-use crate::decision::{Decision, Lookup, PassReason};
+use crate::decision::{Decision, ImageLookup, Lookup, PassReason};
 use crate::refusal::Refusal;
 use crate::request::{Io, Kind};
 use crate::rules::Rules;
@@ -279,7 +280,18 @@ pub(super) fn bypass(cx: &mut Context<'_>) -> Flow {
         _ if request.other_behaviors.is_empty() => request.resolved.bypass(&request.headers),
         _ => behaviors::bypass(request).or_else(|| request.resolved.bypass(&request.headers)),
     };
-    matched.map_or(NEXT, |matched| Flow::Break(Decision::Pass(PassReason::Bypass(matched))))
+    let Some(matched) = matched else { return NEXT };
+    // The other matches are how a site keeps a URL from being resized.
+    if matches!(matched, policy::bypass::Match::Cookie | policy::bypass::Match::Header) {
+        resize_passed(cx);
+    }
+    Flow::Break(Decision::Pass(PassReason::Bypass(matched)))
+}
+
+fn resize_passed(cx: &mut Context<'_>) {
+    if !cx.request.site().images.is_off() {
+        cx.progress.image = image::plan_for_pass(cx.request).or(cx.progress.image);
+    }
 }
 
 pub(super) fn cache_policy(cx: &mut Context<'_>) -> Flow {
@@ -288,6 +300,7 @@ pub(super) fn cache_policy(cx: &mut Context<'_>) -> Flow {
     } else if RequestDirectives::of(&cx.request.headers).only_if_cached {
         refuse(Refusal::OnlyIfCached)
     } else {
+        resize_passed(cx);
         Flow::Break(Decision::Pass(PassReason::CachingDisabled))
     }
 }
@@ -296,7 +309,10 @@ pub(super) fn image(cx: &mut Context<'_>) -> Flow {
     if cx.request.site().images.is_off() {
         return NEXT;
     }
-    check(image::take_parameters(cx.request, cx.account).map(|plan| cx.progress.image = plan))
+    check(
+        image::take_parameters(&cx.edge.world, cx.request, cx.account)
+            .map(|plan| cx.progress.image = plan),
+    )
 }
 
 /// Lets a purge of the file's usual URL cover the response: that of an odd spelling, and that of the
@@ -338,7 +354,17 @@ pub(super) fn confirm<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 
 pub(super) fn key(cx: &mut Context<'_>) -> Flow {
     let mut lookup = Lookup::of(&cx.edge.world, cx.request, cx.account);
-    lookup.image = cx.progress.image.and_then(|plan| plan.wanted.transform);
+    if let Some(plan) = cx.progress.image
+        && let Some(transform) = plan.wanted.transform
+    {
+        let detail = plan.wanted.substitute.map(Substitute::as_str);
+        let optimizer_url = cx
+            .request
+            .nextjs_url
+            .take()
+            .filter(|_| plan.may_ask_optimizer && !transform.is_optional());
+        lookup.image = Some(Box::new(ImageLookup { transform, detail, optimizer_url }));
+    }
     match viewer::refuses(&cx.edge.world, &lookup.request) {
         true => refuse(Refusal::Fenced),
         false => Flow::Break(Decision::Lookup(lookup)),

@@ -193,7 +193,7 @@ fn original_with_no_store_replaces_what_cannot_be_computed() {
 #[test]
 fn other_responses_pass_unchanged() {
     for (control, media_type) in
-        [("max-age=60, no-transform", "jpeg"), ("private", "png"), ("max-age=60", "svg+xml")]
+        [("max-age=60, no-transform", "jpeg"), ("private", "gif"), ("max-age=60", "svg+xml")]
     {
         let lab = lab(json!({}));
         publish(&lab, &format!("cache-control:{control}|content-type:image/{media_type}"), "one");
@@ -231,6 +231,7 @@ fn nextjs_url_yields_only_raster_images() {
         for control in ["max-age=60", "private"] {
             let lab = lab(json!({}));
             publish(&lab, &format!("cache-control:{control}|content-type:{media_type}"), "one");
+            lab.origin.on(NEXTJS, Reply::status(404, "", ""));
             assert_eq!(get(&lab, NEXTJS).status(), status);
         }
     }

@@ -12,6 +12,7 @@ mod repeated;
 mod refusals;
 mod challenges;
 mod hints;
+mod image_sharing;
 mod images;
 mod pass;
 mod websockets;

@@ -1,4 +1,4 @@
-//! imgix's parameters, and their rounding to what a site allows.
+//! The parameters of imgix and its like, and their rounding to what a site allows.
 
 use std::cmp::Reverse;
 use std::fmt;
@@ -12,7 +12,7 @@ const DEFAULT_QUALITY: u16 = 75;
 /// The largest term in the aspect ratio of a crop whose sides are not both listed.
 const RATIO_TERM_MAX: u16 = 16;
 
-/// Each name, with what it expects.
+/// imgix's names, with what each expects.
 const NAMES: [(&str, &str); 7] = [
     ("w", "a width in pixels"),
     ("h", "a height in pixels"),
@@ -22,6 +22,43 @@ const NAMES: [(&str, &str); 7] = [
     ("fm", "jpg, png or webp"),
     ("auto", "format or compress"),
 ];
+/// Those of Bunny, Cloudflare and Photon. With a value that none of them has, they are the origin's.
+const ALIASES: [(&str, &str); 6] = [
+    ("width", "w"),
+    ("height", "h"),
+    ("zoom", "dpr"),
+    ("quality", "q"),
+    ("format", "fm"),
+    ("resize", "resize"),
+];
+
+/// What is done in place of a value that another service knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Substitute {
+    /// For padding and stretching.
+    Clip,
+    /// For a crop around a face.
+    Crop,
+    /// For a size that is relative, or left to client hints.
+    FullSize,
+    /// For another format: the one that `Accept` would choose.
+    Format,
+    /// For an effect.
+    Unedited,
+}
+
+impl Substitute {
+    /// The `detail` of `Cache-Status`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Substitute::Clip => "image-as-clip",
+            Substitute::Crop => "image-as-crop",
+            Substitute::FullSize => "image-as-full-size",
+            Substitute::Format => "image-as-auto-format",
+            Substitute::Unedited => "image-as-unedited",
+        }
+    }
+}
 
 /// A parameter that is not understood.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +74,7 @@ impl fmt::Display for BadParameter {
 }
 
 /// The values as they were sent.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Parameters {
     width: Option<f64>,
     height: Option<f64>,
@@ -46,6 +83,7 @@ pub(super) struct Parameters {
     fit: Option<Fit>,
     pub(super) format: Option<Format>,
     pub(super) has_auto_format: bool,
+    pub(super) substitute: Option<Substitute>,
 }
 
 impl Parameters {
@@ -60,6 +98,8 @@ impl Parameters {
             let (given, value) = pair.split_once('=').unwrap_or((pair, ""));
             if let Some((name, expected)) = NAMES.into_iter().find(|(name, _)| *name == given) {
                 found.set(name, value).ok_or(BadParameter { name, expected })?;
+            } else if let Some(with_alias) = found.with_alias(given, value) {
+                found = with_alias;
             } else if !(is_from_library && matches!(given, "ixlib" | "s")) {
                 others.push(pair);
             }
@@ -67,27 +107,79 @@ impl Parameters {
         Ok((found, path.with_query((!others.is_empty()).then(|| others.join("&")).as_deref())))
     }
 
+    fn with_alias(mut self, alias: &str, value: &str) -> Option<Parameters> {
+        let (_, name) = ALIASES.into_iter().find(|(it, _)| *it == alias)?;
+        // Applications have this one too.
+        ((alias, value) != ("format", "json")).then(|| self.set(name, value))?.map(|()| self)
+    }
+
     fn set(&mut self, name: &str, value: &str) -> Option<()> {
         match (name, &*percent::decode_text(value)?) {
+            ("w" | "h", "0") => Some(()),
+            ("w" | "h", value) if is_relative(value) => self.replace(Substitute::FullSize),
             ("w", value) => set_once(&mut self.width, number(value, 1.0..=1e6)?),
             ("h", value) => set_once(&mut self.height, number(value, 1.0..=1e6)?),
             ("dpr", value) => set_once(&mut self.dpr, number(value, 0.1..=10.0)?),
+            ("q", "high") => set_once(&mut self.quality, 85.0),
+            ("q", "medium-high") => set_once(&mut self.quality, 75.0),
+            ("q", "medium-low") => set_once(&mut self.quality, 50.0),
+            ("q", "low") => set_once(&mut self.quality, 35.0),
             ("q", value) => set_once(&mut self.quality, number(value, 0.0..=100.0)?),
-            ("fit", "clip" | "max") => set_once(&mut self.fit, Fit::Contain),
-            ("fit", "crop" | "min") => set_once(&mut self.fit, Fit::Cover),
-            ("fm", "jpg" | "jpeg" | "pjpg") => set_once(&mut self.format, Format::Jpeg),
-            ("fm", "png" | "png32") => set_once(&mut self.format, Format::Png),
-            ("fm", "webp") => set_once(&mut self.format, Format::Webp),
-            ("auto", list) => {
-                self.has_auto_format |= list.split(',').any(|it| it == "format");
-                list.split(',').all(|it| matches!(it, "format" | "compress")).then_some(())
+            ("fit", "clip" | "max" | "contain" | "scale-down") => {
+                set_once(&mut self.fit, Fit::Contain)
             }
+            ("fit", "crop" | "min" | "cover") => set_once(&mut self.fit, Fit::Cover),
+            ("fit", "clamp" | "fill" | "fillmax" | "pad" | "scale" | "squeeze") => {
+                set_once(&mut self.fit, Fit::Contain).and(self.replace(Substitute::Clip))
+            }
+            ("fit", "facearea") => {
+                set_once(&mut self.fit, Fit::Cover).and(self.replace(Substitute::Crop))
+            }
+            ("fit", sides) => self.set_sides(sides, Fit::Contain),
+            ("resize", sides) => self.set_sides(sides, Fit::Cover),
+            ("fm", "jpg" | "jpeg" | "pjpg" | "baseline-jpeg") => {
+                set_once(&mut self.format, Format::Jpeg)
+            }
+            ("fm", "png" | "png8" | "png32") => set_once(&mut self.format, Format::Png),
+            ("fm", "webp") => set_once(&mut self.format, Format::Webp),
+            ("fm", "auto") => Some(()),
+            (
+                "fm",
+                "avif" | "gif" | "jp2" | "jxl" | "jxr" | "blurhash" | "json" | "mp4" | "webm",
+            ) => self.replace(Substitute::Format),
+            ("auto", list) => list.split(',').try_for_each(|word| match word {
+                "format" => {
+                    self.has_auto_format = true;
+                    Some(())
+                }
+                "compress" => Some(()),
+                "enhance" | "redeye" | "true" => self.replace(Substitute::Unedited),
+                _ => None,
+            }),
             _ => None,
         }
     }
 
+    /// Photon's `WIDTH,HEIGHT`.
+    fn set_sides(&mut self, sides: &str, fit: Fit) -> Option<()> {
+        let (width, height) = sides.split_once(',')?;
+        self.set("w", width)?;
+        self.set("h", height)?;
+        set_once(&mut self.fit, fit)
+    }
+
+    /// The first one is named.
+    fn replace(&mut self, substitute: Substitute) -> Option<()> {
+        self.substitute.get_or_insert(substitute);
+        Some(())
+    }
+
     pub(super) fn changes_image(&self) -> bool {
-        self.width.or(self.height).or(self.quality).is_some() || self.format.is_some()
+        let is_substituted =
+            matches!(self.substitute, Some(Substitute::FullSize | Substitute::Format));
+        self.width.or(self.height).or(self.quality).is_some()
+            || self.format.is_some()
+            || is_substituted
     }
 
     pub(super) fn rounded(&self, settings: &ImageSettings, format: Option<Format>) -> Transform {
@@ -103,7 +195,17 @@ impl Parameters {
             Some(Format::Png) => 100,
             _ => nearest_quality(settings, self.quality.map_or(DEFAULT_QUALITY, |it| it as u16)),
         };
-        Transform { width, height, fit, quality, format }
+        // A JPEG or PNG is never what `Accept` has chosen.
+        let demands_format = self.format == Some(Format::Webp) && !self.has_auto_format;
+        Transform {
+            width,
+            height,
+            fit,
+            quality,
+            format,
+            demands_format,
+            has_nextjs_lifetime: false,
+        }
     }
 }
 
@@ -131,6 +233,12 @@ fn crop_size(settings: &ImageSettings, wanted: [f64; 2]) -> [u16; 2] {
     let long = listed[0].max(listed[1]);
     let short = (f64::from(long) * ratio.unwrap_or(1.0)).round().max(1.0) as u16;
     if width >= height { [long, short] } else { [short, long] }
+}
+
+/// A fraction or a percentage of the original, or Cloudflare's `auto`.
+fn is_relative(side: &str) -> bool {
+    let is_percentage = side.strip_suffix('%').is_some_and(|it| number(it, 0.0..=100.0).is_some());
+    side == "auto" || is_percentage || number(side, 0.0..=1.0).is_some_and(|it| it < 1.0)
 }
 
 fn number(text: &str, range: RangeInclusive<f64>) -> Option<f64> {

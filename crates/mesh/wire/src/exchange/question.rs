@@ -143,7 +143,10 @@ impl Question {
 
     /// The same for a connection with `protocol`; `None` if the peer could not do what it asks.
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
+        let has_flags = self.headers.metadata.image.is_some_and(|it| it != it.without_flags());
         match self.mode {
+            // An older node would take it for a request for the original.
+            _ if has_flags && protocol < model::protocol::IMAGE_URLS_PROTOCOL => None,
             _ if protocol >= STALE_SINCE => Some(self.encode()),
             _ if self.headers.metadata.image.is_some() => None,
             _ if protocol >= REWRITES_SINCE => {

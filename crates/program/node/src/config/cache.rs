@@ -8,10 +8,14 @@ use serde::Deserialize;
 use storage::DiskOptions;
 use utoipa::ToSchema;
 
-use super::memory_limit::MemoryLimit;
+use super::memory_limit::{self, MemoryLimit};
 
 const MEMORY_MIB_DEFAULT: u64 = 256;
 const MIB: u64 = 1024 * 1024;
+/// What a node takes beside its cache, before it has connections.
+const PROCESS_BYTES: u64 = 64 * MIB;
+/// Enough for thumbnails, even if the cache has been given nearly everything.
+const IMAGE_BYTES_MIN: u64 = 48 * MIB;
 /// The smallest and the largest disk.
 const DISK_GIB_MIN: f64 = 0.1;
 const DISK_GIB_MAX: f64 = 16_384.0;
@@ -46,6 +50,8 @@ struct DiskTable {
 pub struct CacheSettings {
     /// Bytes of memory for cached objects.
     pub(crate) memory_bytes: u64,
+    /// Bytes that it leaves for resizing images.
+    pub(crate) image_memory_bytes: u64,
     /// The disks under it.
     pub disks: Vec<DiskOptions>,
     /// Whether other nodes check some of its hits.
@@ -70,7 +76,9 @@ impl CacheTable {
     ) -> anyhow::Result<CacheSettings> {
         let memory_mib = memory_mib.map(Bounded::from).or(self.memory_mib);
         let memory_mib = memory_mib.map(|it| it.checked("cache.memory_mib")).transpose()?;
-        let mebibytes = budget_mib(memory_mib, MemoryLimit::of_process())?;
+        let limit = MemoryLimit::of_process();
+        let all_bytes = [limit.as_ref().map(|it| it.bytes), memory_limit::of_machine()];
+        let mebibytes = budget_mib(memory_mib, limit)?;
         let given = match disk_gib {
             Some(size_gib) => vec![DiskTable { path: None, size_gib }],
             None => self.disk,
@@ -93,6 +101,7 @@ impl CacheTable {
         }
         Ok(CacheSettings {
             memory_bytes: mebibytes * MIB,
+            image_memory_bytes: image_bytes(all_bytes.into_iter().flatten().min(), mebibytes * MIB),
             disks,
             canary: self.canary.unwrap_or(true),
         })
@@ -116,9 +125,21 @@ fn budget_mib(given: Option<u64>, limit: Option<MemoryLimit>) -> anyhow::Result<
     Ok(given)
 }
 
+/// What is left of `all_bytes` for images. An eighth stays free for connections and the kernel.
+fn image_bytes(all_bytes: Option<u64>, cache_bytes: u64) -> u64 {
+    let all = all_bytes.unwrap_or(cache_bytes * 4);
+    (all - all / 8).saturating_sub(cache_bytes + PROCESS_BYTES).max(IMAGE_BYTES_MIN)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn images_get_what_the_cache_leaves() {
+        let left = |all, cache| image_bytes(Some(all * MIB), cache * MIB) / MIB;
+        assert_eq!([left(512, 256), left(1_024, 256), left(1_024, 1_000)], [128, 576, 48]);
+    }
 
     fn budget(given: Option<u64>, limit_mib: Option<u64>) -> anyhow::Result<u64> {
         let limit = |mib| MemoryLimit { bytes: mib * MIB, file: "memory.max".into() };

@@ -40,6 +40,13 @@ impl MemoryLimit {
     }
 }
 
+/// Bytes of the machine's RAM.
+pub(super) fn of_machine() -> Option<u64> {
+    let text = fs::read_to_string("/proc/meminfo").ok()?;
+    let total = text.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
+    Some(total.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+}
+
 /// A mounted cgroup hierarchy that may limit memory.
 struct Mount<'a> {
     /// The cgroup that appears at `point`.

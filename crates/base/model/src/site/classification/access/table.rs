@@ -71,7 +71,7 @@ classify! {
     request_log_seconds:          NO,       NONE,           Since(6);
     cloudfront_headers:           NO,       NONE,           Since(4);
     cloudfront_statuses:          NO,       NONE,           Since(4);
-    images:                       NO,       IMAGE_SIZES,    Since(6);
+    images:                       NO,       IMAGE_SIZES,    ByValue(6, values::images);
     nextjs_images:                NO,       NEXTJS_URL,     Since(7);
     versioned_files:              NO,       NONE,           Since(5);
     keep_versioned_files_seconds: NO,       NONE,           Since(5);

@@ -22,6 +22,10 @@ pub(super) fn purging(site: &Distribution) -> Vec<Requirement> {
     vec![Requirement::of_key(protocol, "when_fenced")]
 }
 
+pub(super) fn images(site: &Distribution) -> Vec<Requirement> {
+    used([(site.images.settings().is_some_and(|it| !it.convert), 7, "the key images.convert")])
+}
+
 pub(super) fn origin_groups(site: &Distribution) -> Vec<Requirement> {
     used([(site.origin_groups.iter().any(|group| group.is_pool()), 5, "the key balance")])
 }

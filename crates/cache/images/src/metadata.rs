@@ -1,0 +1,192 @@
+//! What a file has besides its pixels: in the segments of a JPEG, or the chunks of a PNG or WebP.
+
+use model::image::Format;
+
+/// What XMP, comments and text chunks name rights and gain maps by, in any case.
+const WORDS: [&[u8]; 8] = [
+    b"copyright",
+    b"\xc2\xa9",
+    b"dc:rights",
+    b"dc:creator",
+    b"xmprights",
+    b"hdrgm",
+    b"gainmap",
+    b"iso:ts:21496",
+];
+/// The IPTC fields for copyright, author and credit.
+const IPTC_FIELDS: [&[u8]; 3] = [b"\x1c\x02\x74", b"\x1c\x02\x50", b"\x1c\x02\x6e"];
+/// What a PNG is displayed by.
+const PNG_CHUNKS: [&[u8]; 10] =
+    [b"IHDR", b"PLTE", b"tRNS", b"gAMA", b"cHRM", b"sRGB", b"iCCP", b"cICP", b"IDAT", b"IEND"];
+const WEBP_CHUNKS: [&[u8]; 5] = [b"VP8X", b"ICCP", b"ALPH", b"VP8 ", b"VP8L"];
+/// The flags in `VP8X` for Exif and XMP, and where they are in a file.
+const WEBP_METADATA_FLAGS: u8 = 0x0c;
+const WEBP_FLAGS_AT: usize = 20;
+
+const START_OF_SCAN: u8 = 0xda;
+const END_OF_IMAGE: u8 = 0xd9;
+const JPEG_START: [u8; 2] = [0xff, 0xd8];
+/// An Exif segment with only an orientation, up to its value.
+const EXIF_BEFORE_ORIENTATION: &[u8] =
+    b"\xff\xe1\0\x22Exif\0\0MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0";
+
+/// A segment or chunk.
+struct Part<'a> {
+    /// The marker, or four letters.
+    name: &'a [u8],
+    data: &'a [u8],
+    /// All its bytes in the file, with those of the scan that it begins.
+    whole: &'a [u8],
+}
+
+/// Whether `file` has a notice of rights, a gain map, or more than 8 bits.
+pub(crate) fn has_notice_or_hdr(file: &[u8], format: Format) -> bool {
+    parts(file, format).any(|part| match part.name {
+        b"IHDR" => part.data.get(8) == Some(&16),
+        b"cICP" => !part.data.starts_with(&[1, 13]),
+        // Content credentials, and a gain map.
+        [0xeb] | b"caBX" | b"gmAP" => true,
+        [0xe2] if part.data.starts_with(b"MPF\0") => true,
+        [0xe1] | b"eXIf" if !part.data.starts_with(b"http") => has_exif_notice(part.data),
+        [0xed] => IPTC_FIELDS.iter().any(|field| contains(part.data, field)),
+        // What is compressed or in hex digits may be a notice.
+        b"tEXt" | b"zTXt" | b"iTXt"
+            if [&b"Author\0"[..], b"Raw profile", b"XML:com.adobe.xmp\0\x01"]
+                .iter()
+                .any(|it| part.data.starts_with(it)) =>
+        {
+            true
+        }
+        _ => !is_displayed(&part, format) && WORDS.iter().any(|word| contains(part.data, word)),
+    })
+}
+
+/// `file` without metadata, if that has fewer than `bytes_max`. Only a JPEG can state an
+/// `orientation` that all browsers follow.
+pub(crate) fn stripped(
+    file: &[u8],
+    format: Format,
+    orientation: u32,
+    bytes_max: usize,
+) -> Option<Vec<u8>> {
+    let mut result = match (format, orientation) {
+        (Format::Jpeg, 1) => JPEG_START.to_vec(),
+        (Format::Jpeg, _) => {
+            [&JPEG_START, EXIF_BEFORE_ORIENTATION, &[orientation as u8], &[0; 6]].concat()
+        }
+        (Format::Png | Format::Webp, 1) => file.get(..start_bytes(format))?.to_vec(),
+        (Format::Png | Format::Webp, _) => return None,
+    };
+    let displayed = || parts(file, format).filter(|part| is_displayed(part, format));
+    let end: &[u8] = if format == Format::Jpeg { &[0xff, END_OF_IMAGE] } else { &[] };
+    let bytes = result.len() + displayed().map(|part| part.whole.len()).sum::<usize>() + end.len();
+    // Without its pixels, the file is not as this module understands it.
+    let has_pixels =
+        displayed().any(|it| matches!(it.name, [START_OF_SCAN] | b"IEND" | b"VP8 " | b"VP8L"));
+    if bytes >= bytes_max || !has_pixels {
+        return None;
+    }
+    result.reserve_exact(bytes - result.len());
+    displayed().for_each(|part| result.extend(part.whole));
+    result.extend(end);
+    if format == Format::Webp {
+        result[4..8].copy_from_slice(&(bytes as u32 - 8).to_le_bytes());
+        if result[12..].starts_with(b"VP8X") {
+            *result.get_mut(WEBP_FLAGS_AT)? &= !WEBP_METADATA_FLAGS;
+        }
+    }
+    Some(result)
+}
+
+/// Cameras and editors often leave other fields broken.
+pub(crate) fn read_exif(exif: &[u8]) -> Option<exif::Exif> {
+    let tiff = exif.strip_prefix(b"Exif\0\0").unwrap_or(exif).to_vec();
+    let read = exif::Reader::new().continue_on_error(true).read_raw(tiff);
+    read.or_else(|error| error.distill_partial_result(drop)).ok()
+}
+
+/// Whether a JPEG has its end marker.
+pub(crate) fn has_end(jpeg: &[u8]) -> bool {
+    parts(jpeg, Format::Jpeg).any(|part| part.name == [END_OF_IMAGE])
+}
+
+/// Cameras write these fields blank.
+fn has_exif_notice(exif: &[u8]) -> bool {
+    let has_text = |field: &exif::Field| match &field.value {
+        exif::Value::Ascii(lines) => lines.iter().any(|line| !line.trim_ascii().is_empty()),
+        _ => true,
+    };
+    read_exif(exif).is_some_and(|fields| {
+        let tags = [exif::Tag::Copyright, exif::Tag::Artist];
+        tags.iter().any(|tag| fields.get_field(*tag, exif::In::PRIMARY).is_some_and(has_text))
+    })
+}
+
+/// Whether the picture depends on `part`.
+fn is_displayed(part: &Part<'_>, format: Format) -> bool {
+    match (format, part.name) {
+        // A JFIF segment of this length has no thumbnail.
+        (Format::Jpeg, [0xe0]) => part.data.starts_with(b"JFIF\0") && part.data.len() == 14,
+        (Format::Jpeg, [0xe2]) => part.data.starts_with(b"ICC_PROFILE\0"),
+        (Format::Jpeg, [0xee]) => part.data.starts_with(b"Adobe"),
+        (Format::Jpeg, name) => !matches!(name, [0xe1..=0xfe | END_OF_IMAGE]),
+        (Format::Png, name) => PNG_CHUNKS.contains(&name),
+        (Format::Webp, name) => WEBP_CHUNKS.contains(&name),
+    }
+}
+
+fn start_bytes(format: Format) -> usize {
+    match format {
+        Format::Jpeg => 2,
+        Format::Png => 8,
+        Format::Webp => 12,
+    }
+}
+
+/// Up to the end of the picture. A gain map or a video may follow that.
+fn parts(file: &[u8], format: Format) -> impl Iterator<Item = Part<'_>> {
+    let mut rest = file.get(start_bytes(format)..).unwrap_or_default();
+    std::iter::from_fn(move || {
+        let part = match format {
+            Format::Jpeg => segment(rest),
+            Format::Png => png_chunk(rest),
+            Format::Webp => webp_chunk(rest),
+        }?;
+        let is_last = matches!(part.name, [END_OF_IMAGE] | b"IEND");
+        rest = if is_last { &[] } else { &rest[part.whole.len()..] };
+        Some(part)
+    })
+}
+
+/// ITU-T T.81, B.1.1.
+fn segment(rest: &[u8]) -> Option<Part<'_>> {
+    let at = rest.iter().position(|byte| *byte != 0xff).filter(|at| *at > 0)?;
+    let name = &rest[at..=at];
+    if name == [END_OF_IMAGE] {
+        return Some(Part { name, data: &[], whole: &rest[..=at] });
+    }
+    let mut end = at + 1 + usize::from(u16::from_be_bytes(*rest[at + 1..].first_chunk()?));
+    let data = rest.get(at + 3..end)?;
+    if name == [START_OF_SCAN] {
+        // Within a scan, 0xff is followed by 0 or by the marker of a restart.
+        let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | 0xd0..=0xd7 | 0xff);
+        end += rest[end..].windows(2).position(is_marker).unwrap_or(rest.len() - end);
+    }
+    Some(Part { name, data, whole: &rest[..end] })
+}
+
+fn png_chunk(rest: &[u8]) -> Option<Part<'_>> {
+    let length = u32::from_be_bytes(*rest.first_chunk()?) as usize;
+    let whole = rest.get(..length + 12)?;
+    Some(Part { name: &whole[4..8], data: &whole[8..8 + length], whole })
+}
+
+fn webp_chunk(rest: &[u8]) -> Option<Part<'_>> {
+    let length = u32::from_le_bytes(*rest.get(4..)?.first_chunk()?) as usize;
+    let whole = rest.get(..8 + length.next_multiple_of(2))?;
+    Some(Part { name: &whole[..4], data: &whole[8..8 + length], whole })
+}
+
+fn contains(data: &[u8], word: &[u8]) -> bool {
+    data.windows(word.len()).any(|it| it.eq_ignore_ascii_case(word))
+}
