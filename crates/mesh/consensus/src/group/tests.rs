@@ -83,7 +83,9 @@ async fn a_follower_names_the_leader() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_fits_up_to_its_limit() {
     let links = Links::default();
-    let [first, second, third] = mesh::three(&links).await;
+    // On a busy machine, such a command can take longer than a quick election timeout.
+    let node = |number| links.open(number, Arc::new(tempfile::tempdir().unwrap()), Timings::wan());
+    let [first, second, third] = mesh::form([node(1).await, node(2).await, node(3).await]).await;
     let beyond = Bytes::from(vec![1; COMMAND_BYTES_MAX + 1]);
     assert_eq!(first.group.propose(beyond, PATIENCE).await, Err(ProposeError::TooLarge));
     let largest = Bytes::from(vec![1; COMMAND_BYTES_MAX]);
