@@ -284,10 +284,16 @@ def check_nothing_lost(node):
 
     notice = PngImagePlugin.PngInfo()
     notice.add_text("Copyright", "Example Studio")
+    primaries = PngImagePlugin.PngInfo()
+    primaries.add(
+        b"cHRM", struct.pack(">8I", 31270, 32900, 70800, 29200, 17000, 79700, 13100, 4600)
+    )
     srgb = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
     unchanged = {
         "/rights.jpeg": {"exif": exif("Example Studio")},
         "/rights.png": {"pnginfo": notice},
+        "/comment.jpeg": {"comment": "(c) Example Studio"},
+        "/rec-2020.png": {"pnginfo": primaries},
         "/gain-map.jpeg": {"xmp": b'<rdf:Description hdrgm:Version="1.0"/>'},
         "/wide.jpeg": {"icc_profile": (PROFILES / "a98.icc").read_bytes()},
     }

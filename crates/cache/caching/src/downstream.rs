@@ -40,20 +40,25 @@ pub fn set_browser_ttl(headers: &mut HeaderMap, seconds: u32) {
     [AGE, EXPIRES, PRAGMA].iter().for_each(|name| drop(headers.remove(name)));
 }
 
-/// Lets caches and browsers use a response for at least `lifetime`, unless it asks to be revalidated.
-pub fn set_least_lifetime(headers: &mut HeaderMap, policy: &CachePolicy, lifetime: Duration) {
+/// Whether a response forbids caches or browsers to use it for longer than it says.
+pub fn demands_revalidation(headers: &HeaderMap, policy: &CachePolicy) -> bool {
     let controls = [&policy.cache_control_targets[..], &[]].map(|it| CacheControl::of(headers, it));
-    if controls
+    controls
         .iter()
         .any(|it| it.no_cache || it.no_store || it.must_revalidate || it.proxy_revalidate)
-    {
+}
+
+/// Lets caches and browsers use a response for at least `lifetime`, unless it asks to be revalidated.
+pub fn set_least_lifetime(headers: &mut HeaderMap, policy: &CachePolicy, lifetime: Duration) {
+    if demands_revalidation(headers, policy) {
         return;
     }
+    let control = CacheControl::of(headers, &[]);
     let targets = policy.cache_control_targets.iter().map(|name| name.as_header());
     targets.chain([&EXPIRES, &PRAGMA]).for_each(|name| drop(headers.remove(name)));
-    let seconds = controls[1].max_age.map_or(lifetime, |it| lifetime.max(it.duration())).as_secs();
+    let seconds = control.max_age.map_or(lifetime, |it| lifetime.max(it.duration())).as_secs();
     replace_directive(headers, "max-age", seconds);
-    if controls[1].s_maxage.is_some() {
+    if control.s_maxage.is_some() {
         set_shared_lifetime(headers, lifetime);
     }
 }

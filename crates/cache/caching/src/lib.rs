@@ -34,7 +34,9 @@ mod field;
 mod testing;
 
 pub use directive::{CacheControl, RequestDirectives, Seconds, targeted};
-pub use downstream::{set_assembled, set_browser_ttl, set_least_lifetime, set_shared_lifetime};
+pub use downstream::{
+    demands_revalidation, set_assembled, set_browser_ttl, set_least_lifetime, set_shared_lifetime,
+};
 pub use encode::{
     Coding, Encoding, Unencodable, encodable, encode_fields, encode_fields_as, encoded_key,
     encoding, forbids_transform, negotiate,

@@ -3,8 +3,11 @@
 use model::image::Format;
 
 /// What XMP, comments and text chunks name rights and gain maps by, in any case.
-const WORDS: [&[u8]; 8] = [
+const WORDS: [&[u8]; 11] = [
     b"copyright",
+    b"rights reserved",
+    b"(c) ",
+    b"photoshop:credit",
     b"\xc2\xa9",
     b"dc:rights",
     b"dc:creator",
@@ -18,6 +21,9 @@ const IPTC_FIELDS: [&[u8]; 3] = [b"\x1c\x02\x74", b"\x1c\x02\x50", b"\x1c\x02\x6
 /// What a PNG is displayed by.
 const PNG_CHUNKS: [&[u8]; 10] =
     [b"IHDR", b"PLTE", b"tRNS", b"gAMA", b"cHRM", b"sRGB", b"iCCP", b"cICP", b"IDAT", b"IEND"];
+/// White, red, green and blue, as in `cHRM`.
+const SRGB_CHROMATICITIES: [u32; 8] =
+    [31_270, 32_900, 64_000, 33_000, 30_000, 60_000, 15_000, 6_000];
 const WEBP_CHUNKS: [&[u8]; 5] = [b"VP8X", b"ICCP", b"ALPH", b"VP8 ", b"VP8L"];
 /// The flags in `VP8X` for Exif and XMP, and where they are in a file.
 const WEBP_METADATA_FLAGS: u8 = 0x0c;
@@ -39,26 +45,36 @@ struct Part<'a> {
     whole: &'a [u8],
 }
 
-/// Whether `file` has a notice of rights, a gain map, or more than 8 bits.
+impl Part<'_> {
+    /// For a PNG, whether it follows the last of them.
+    fn has_pixels(&self) -> bool {
+        matches!(self.name, [START_OF_SCAN] | b"IEND" | b"VP8 " | b"VP8L")
+    }
+}
+
+/// Whether `file` may have a notice of rights, a gain map, other primaries, or more than 8 bits.
 pub(crate) fn has_notice_or_hdr(file: &[u8], format: Format) -> bool {
-    parts(file, format).any(|part| match part.name {
-        b"IHDR" => part.data.get(8) == Some(&16),
-        b"cICP" => !part.data.starts_with(&[1, 13]),
-        // Content credentials, and a gain map.
-        [0xeb] | b"caBX" | b"gmAP" => true,
-        [0xe2] if part.data.starts_with(b"MPF\0") => true,
-        [0xe1] | b"eXIf" if !part.data.starts_with(b"http") => has_exif_notice(part.data),
-        [0xed] => IPTC_FIELDS.iter().any(|field| contains(part.data, field)),
-        // What is compressed or in hex digits may be a notice.
-        b"tEXt" | b"zTXt" | b"iTXt"
-            if [&b"Author\0"[..], b"Raw profile", b"XML:com.adobe.xmp\0\x01"]
-                .iter()
-                .any(|it| part.data.starts_with(it)) =>
-        {
-            true
-        }
-        _ => !is_displayed(&part, format) && WORDS.iter().any(|word| contains(part.data, word)),
-    })
+    let is_understood = parts(file, format).any(|part| part.has_pixels());
+    !is_understood
+        || parts(file, format).any(|part| match part.name {
+            b"cHRM" => !is_srgb(part.data),
+            b"IHDR" => part.data.get(8) == Some(&16),
+            b"cICP" => !part.data.starts_with(&[1, 13]),
+            // Content credentials, and a gain map.
+            [0xeb] | b"caBX" | b"gmAP" => true,
+            [0xe2] if part.data.starts_with(b"MPF\0") => true,
+            [0xe1] | b"eXIf" if !part.data.starts_with(b"http") => has_exif_notice(part.data),
+            [0xed] => IPTC_FIELDS.iter().any(|field| contains(part.data, field)),
+            // What is compressed or in hex digits may be a notice.
+            b"tEXt" | b"zTXt" | b"iTXt"
+                if [&b"Author\0"[..], b"Raw profile", b"XML:com.adobe.xmp\0\x01"]
+                    .iter()
+                    .any(|it| part.data.starts_with(it)) =>
+            {
+                true
+            }
+            _ => !is_displayed(&part, format) && WORDS.iter().any(|word| contains(part.data, word)),
+        })
 }
 
 /// `file` without metadata, if that has fewer than `bytes_max`. Only a JPEG can state an
@@ -81,9 +97,7 @@ pub(crate) fn stripped(
     let end: &[u8] = if format == Format::Jpeg { &[0xff, END_OF_IMAGE] } else { &[] };
     let bytes = result.len() + displayed().map(|part| part.whole.len()).sum::<usize>() + end.len();
     // Without its pixels, the file is not as this module understands it.
-    let has_pixels =
-        displayed().any(|it| matches!(it.name, [START_OF_SCAN] | b"IEND" | b"VP8 " | b"VP8L"));
-    if bytes >= bytes_max || !has_pixels {
+    if bytes >= bytes_max || !displayed().any(|it| it.has_pixels()) {
         return None;
     }
     result.reserve_exact(bytes - result.len());
@@ -108,6 +122,11 @@ pub(crate) fn read_exif(exif: &[u8]) -> Option<exif::Exif> {
 /// Whether a JPEG has its end marker.
 pub(crate) fn has_end(jpeg: &[u8]) -> bool {
     parts(jpeg, Format::Jpeg).any(|part| part.name == [END_OF_IMAGE])
+}
+
+fn is_srgb(chromaticities: &[u8]) -> bool {
+    let values = chromaticities.as_chunks().0.iter().map(|it| u32::from_be_bytes(*it));
+    values.zip(SRGB_CHROMATICITIES).all(|(value, srgb)| value.abs_diff(srgb) <= 1_000)
 }
 
 /// Cameras write these fields blank.

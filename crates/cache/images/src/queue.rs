@@ -16,7 +16,8 @@ const CLIENTS_MAX: usize = 4_096;
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Capacity {
     pub(crate) bytes: u64,
-    /// The part of these that one site may hold.
+    /// The part of these that one site may hold. Beside other sites, it may hold the same fraction of
+    /// what they leave, so that slow originals of a few sites never take everything.
     pub(crate) site_bytes: u64,
     /// Jobs at a time for viewers, and in the background.
     pub(crate) jobs: [usize; 2],
@@ -63,6 +64,11 @@ struct VirtualTime<K> {
 }
 
 impl Capacity {
+    /// Whether a site may hold its `own` bytes, if that leaves `free` ones.
+    fn allows(&self, own: u64, free: u64) -> bool {
+        own * (self.bytes - self.site_bytes) <= free.saturating_mul(self.site_bytes)
+    }
+
     /// The most that one job of `client` can get.
     pub(crate) fn bytes_max(&self, client: &ImageClient) -> u64 {
         if client.is_background { self.site_bytes.min(self.bytes / 2) } else { self.site_bytes }
@@ -137,8 +143,10 @@ impl State {
         for (client, bytes) in self.held.values() {
             *site_bytes.entry(&client.site).or_default() += bytes;
         }
+        let free = self.capacity.bytes - site_bytes.values().sum::<u64>();
         let is_within_share = |it: &Waiter| {
-            site_bytes.get(&it.client.site).unwrap_or(&0) + it.bytes <= self.capacity.site_bytes
+            let own = site_bytes.get(&it.client.site).unwrap_or(&0) + it.bytes;
+            self.capacity.allows(own, free.saturating_sub(it.bytes))
         };
         let order = |client: &ImageClient| {
             let shares = &self.shares[usize::from(client.is_background)];
@@ -236,10 +244,13 @@ mod tests {
         let queue = FairQueue::new(BY_MEMORY);
         let take = |name, bytes| queue.acquire(&client(name), bytes, 1).now_or_never().flatten();
         let first = take("a1", 60).unwrap();
-        assert!(take("a2", 1).is_none() && take("b1", 31).is_none() && take("b1", 30).is_some());
+        assert!(take("a2", 1).is_none() && take("b1", 21).is_none());
+        let second = take("b1", 20).unwrap();
+        assert!(take("c1", 6).is_some());
+        drop(second);
         first.shrink_to(10);
         let _background = take("b1-", 45).unwrap();
-        assert!(take("c1-", 1).is_none() && take("a2", 35).is_some());
+        assert!(take("c1-", 1).is_none() && take("a2", 20).is_some());
     }
 
     #[test]

@@ -63,9 +63,9 @@ impl ports::ImageProcessor for Workers {
         bytes: Option<u64>,
     ) -> BoxFuture<'_, Result<Box<dyn ImageJob>, ImageFailure>> {
         Box::pin(async move {
-            let largest = FILE_BYTES_MAX.min(self.originals.bytes_max(&client));
-            let bytes_max = bytes.unwrap_or(largest).max(ORIGINAL_BYTES_MIN);
-            if bytes_max > largest {
+            let share = self.originals.bytes_max(&client);
+            let bytes_max = bytes.unwrap_or(FILE_BYTES_MAX.min(share / 2)).max(ORIGINAL_BYTES_MIN);
+            if bytes_max > FILE_BYTES_MAX.min(share) {
                 return Err(ImageFailure::TooLarge);
             }
             let deadline = Instant::now() + QUEUE_TIMEOUT;

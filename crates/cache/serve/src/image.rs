@@ -27,7 +27,7 @@ use crate::upstream::UpstreamResponse;
 use crate::world::World;
 use crate::{resize, respond};
 
-pub use crate::obtain::original::lacks_only_a_lifetime;
+pub use crate::obtain::original::{is_anonymous, lacks_only_a_lifetime};
 pub use crate::resize::{forbid_storing, original_bytes};
 
 /// How long an edge does not ask again for a size that it has not got.

@@ -1,5 +1,6 @@
 //! Turns the response with an image into that with one of its sizes.
 
+mod download;
 mod recipe;
 
 use std::sync::Arc;
@@ -42,6 +43,7 @@ pub fn forbid_storing(response: &mut HeaderMap) {
     response.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response.remove(EXPIRES);
     response.remove("cdn-cache-control");
+    response.remove("surrogate-control");
 }
 
 /// Gives a 200 the size and format of `transform`. Only with a `lineage` is the work shared; without

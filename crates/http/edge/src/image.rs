@@ -108,7 +108,9 @@ pub(crate) fn take_parameters(
         }
     }
     let ViewerRequest { resolved, nextjs_url, headers, sent, .. } = request;
-    if policy::image::resumes_by_date(headers) {
+    if (wanted.is_negotiated || wanted.transform.is_some())
+        && policy::image::resumes_by_date(headers)
+    {
         headers.remove(RANGE);
     }
     let path = &resolved.requested_url.path;

@@ -234,7 +234,7 @@ mod tests {
             let found = (request.transform.unwrap().to_string(), request.substitute, rest.query());
             assert_eq!(found, (transform.to_owned(), substitute, None), "{query}");
         }
-        for query in ["format=json", "width=wide", "resize=1,x"] {
+        for query in ["format=json", "width=wide", "resize=1,x", "zoom=3"] {
             assert_eq!(parsed(query, "*/*"), Ok((String::new(), format!("/a.jpg?{query}"))));
         }
     }

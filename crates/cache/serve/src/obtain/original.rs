@@ -62,11 +62,15 @@ pub(super) fn resized(
     .boxed()
 }
 
-/// Whether a response is only uncacheable since it has neither a lifetime nor a validator. Of the
-/// request, the origin must have got nothing that tells viewers apart.
+/// Whether a response is only uncacheable since it has neither a lifetime nor a validator.
 pub fn lacks_only_a_lifetime(request: &CacheRequest, head: &Head) -> bool {
-    request.terms(head) == Err(Unstorable::NeverFresh)
-        && !request.has_credentials()
+    request.terms(head) == Err(Unstorable::NeverFresh) && is_anonymous(request)
+}
+
+/// Whether the origin gets nothing that tells viewers apart. Otherwise, each revalidation may be how
+/// it checks the viewer's right, and a longer lifetime would skip that.
+pub fn is_anonymous(request: &CacheRequest) -> bool {
+    !request.has_credentials()
         && request.shared().selecting().iter().all(|name| *name == stored::CONTEXT)
 }
 
@@ -79,7 +83,7 @@ fn inherit_lifetime(
 ) {
     let headers = &mut result.head.headers;
     let policy = &request.behavior().cache_policy;
-    if transform.has_nextjs_lifetime {
+    if transform.has_nextjs_lifetime && is_anonymous(request) {
         let least = lifetime.unwrap_or_default().max(NEXTJS_LIFETIME.min(policy.max_ttl()));
         caching::set_least_lifetime(headers, policy, least);
         if lifetime.is_none() {

@@ -7,24 +7,27 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use caching::Coding;
-use futures_util::{FutureExt, StreamExt, stream};
+use futures_util::FutureExt;
 use model::CacheKey;
 use model::image::{ImageFailure, Transform};
 use ports::body::Cut;
-use ports::{Body, Chunk, DerivedKind, ImageClient, ImageJob};
+use ports::{Body, DerivedKind, ImageClient, ImageJob};
 
+use super::download::Download;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::derived::input::{self, Encoded};
 use crate::derived::{self, IMAGE};
 use crate::fill::sources::Computed;
 use crate::lend;
 use crate::lineage::Lineage;
-use crate::race::yield_now;
 use crate::upstream::UpstreamResponse;
 use crate::world::World;
 
 /// How long a file is not tried again after a worker has refused it.
 const FAILURE_TTL: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// So much of a body without a length is read before it reserves the memory for a large one.
+const UNRESERVED_BYTES: u64 = 128 * 1024;
 
 /// An original in memory, and what to make of it.
 pub(super) struct Job {
@@ -53,43 +56,27 @@ impl Job {
             party: request.party,
             is_background: transform.is_optional(),
         };
-        let bytes = response.body.bytes();
-        let work = processor.admit(client, bytes.filter(|_| coding.is_none())).await?;
-        let mut rest = mem::replace(&mut response.body, Body::Empty).into_stream().fuse();
-        let mut hasher = Box::new(blake3::Hasher::new());
-        let mut pieces = Vec::new();
-        let mut error = None;
-        while hasher.count() <= work.bytes_max() && error.is_none() {
-            match rest.next().await {
-                Some(Ok(Chunk::Data(piece))) => {
-                    hasher.update(&piece);
-                    pieces.push(piece);
-                }
-                Some(Ok(Chunk::Trailers(_))) => {}
-                Some(Err(broken)) => error = Some(broken),
-                None => break,
+        let mut download = Download::of(mem::replace(&mut response.body, Body::Empty));
+        let work = async {
+            if download.bytes.is_none() {
+                download.read_past(UNRESERVED_BYTES).await?;
             }
-            yield_now().await;
-        }
-        let is_broken = error.is_some();
-        let read = pieces.clone().into_iter().map(|it| Ok(Chunk::Data(it))).chain(error.map(Err));
-        response.body = Body::Stream { stream: stream::iter(read).chain(rest).boxed(), bytes };
-        if is_broken {
-            return Err(ImageFailure::Damaged);
-        } else if hasher.count() > work.bytes_max() {
-            return Err(ImageFailure::TooLarge);
-        }
-        let hash = hasher.finalize();
+            let work = processor.admit(client, download.bytes.filter(|_| coding.is_none())).await?;
+            download.read_past(work.bytes_max()).await?;
+            if download.hasher.count() > work.bytes_max() {
+                Err(ImageFailure::TooLarge)
+            } else {
+                Ok(work)
+            }
+        };
+        let work = work.await;
+        let (hash, bytes) = (download.hasher.finalize(), download.hasher.count());
+        let pieces = download.pieces.clone();
+        response.body = download.into_body();
+        let work = work?;
         let text = Transform { has_nextjs_lifetime: false, ..transform }.to_string();
         let key = key(request, &hash, &text);
-        Ok(Job {
-            key,
-            bytes: hasher.count(),
-            hash,
-            transform,
-            original: Encoded { pieces, coding },
-            work,
-        })
+        Ok(Job { key, bytes, hash, transform, original: Encoded { pieces, coding }, work })
     }
 
     /// The result for one viewer, which neither uses nor leaves any work for others.

@@ -28,7 +28,8 @@ pub(super) async fn fetch(
     account: &mut Account,
 ) -> Result<Result<Response, ImageFailure>, CacheError> {
     let optimizer = optimizer_request(original, wanted);
-    if let Some(request) = &optimizer
+    let may_share = wanted.transform.has_nextjs_lifetime && image::is_anonymous(original);
+    if let Some(request) = optimizer.as_ref().filter(|_| may_share)
         && let Probe::Hit(found) = viewer::probe(world, request, account)
         && is_image(found.head())
     {
@@ -42,7 +43,9 @@ pub(super) async fn fetch(
         };
     let Some(request) = optimizer else { return Ok(own) };
     let optimized = match &mut own {
-        Err(_) if is_shared(world, original).await => shared(world, &request, account).await,
+        Err(_) if may_share && is_shared(world, original).await => {
+            shared(world, &request, account).await
+        }
         Err(_) => private(world, &request, account).await,
         // An original that is not shared arrives in place of the failure.
         Ok(response) => {
@@ -88,13 +91,17 @@ fn optimizer_request(source: &CacheRequest, wanted: &ImageLookup) -> Option<Box<
     Some(Box::new(CacheRequest { resolved, key, may_pass: false, ..source.clone() }))
 }
 
-/// Whether all viewers get the same `source`. The optimizer calls its results public in any case.
+/// Whether all viewers get the same `source`, and may for hours. The optimizer calls its results public
+/// in any case, and leaves out the tags by which they would be purged.
 async fn is_shared(world: &Arc<World>, source: &CacheRequest) -> bool {
     let request = CacheRequest { may_pass: false, ..source.clone() };
     let mut account = Account::open(world.host.now(), request.tier, request.method.clone());
     let found = viewer::fetch(world, &request, false, &mut account).await;
     found.is_ok_and(|it| {
-        it.head().status == StatusCode::OK
+        let Head { status, headers, .. } = it.head();
+        *status == StatusCode::OK
+            && !caching::demands_revalidation(headers, &source.resolved.behavior().cache_policy)
+            && caching::tag_names(headers).is_empty()
             && (it.is_shared() || image::lacks_only_a_lifetime(&request, it.head()))
     })
 }

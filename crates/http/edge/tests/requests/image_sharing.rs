@@ -171,6 +171,19 @@ fn nextjs_result_keeps_the_limits_of_its_source() {
 }
 
 #[test]
+fn nextjs_result_does_not_outlive_the_origins_check_of_a_token() {
+    for content in ["one", "image-unchanged"] {
+        let lab = lab("etag:\"1\"|cache-control:public, max-age=0", content);
+        assert!(
+            !get(&lab, NEXTJS, "authorization:Bearer a").header("cache-control").contains("14400")
+        );
+        lab.origin.otherwise(|_| Reply::status(401, "", "who?"));
+        lab.wait(5);
+        assert_eq!(get(&lab, NEXTJS, "").body(), "who?", "{content}");
+    }
+}
+
+#[test]
 fn route_without_a_lifetime_is_not_shared_if_the_origin_got_a_viewers_key() {
     let lab = lab("x-route:1", "one");
     (0..2).for_each(|_| assert!(is_resized(&get(&lab, NEXTJS, "x-api-key:1"))));
@@ -180,7 +193,12 @@ fn route_without_a_lifetime_is_not_shared_if_the_origin_got_a_viewers_key() {
 #[test]
 fn optimizer_gets_what_cannot_be_resized_and_is_shared_only_if_the_source_is() {
     for failure in ["image-unchanged", "image-damaged", "image-overload"] {
-        for (control, is_shared) in [("max-age=0", true), ("private", false)] {
+        for (control, is_shared) in [
+            ("max-age=0", true),
+            ("private", false),
+            ("no-cache", false),
+            ("max-age=0|surrogate-key:pictures", false),
+        ] {
             let lab = lab(&format!("etag:\"1\"|cache-control:{control}"), failure);
             let viewers = [(); 2].map(|()| get(&lab, NEXTJS, ""));
             assert!(viewers.iter().all(|it| it.body() == "optimized"), "{failure} {control}");

@@ -26,10 +26,10 @@ const NAMES: [(&str, &str); 7] = [
 const ALIASES: [(&str, &str); 6] = [
     ("width", "w"),
     ("height", "h"),
-    ("zoom", "dpr"),
     ("quality", "q"),
     ("format", "fm"),
     ("resize", "resize"),
+    ("zoom", "dpr"),
 ];
 
 /// What is done in place of a value that another service knows.
@@ -98,19 +98,24 @@ impl Parameters {
             let (given, value) = pair.split_once('=').unwrap_or((pair, ""));
             if let Some((name, expected)) = NAMES.into_iter().find(|(name, _)| *name == given) {
                 found.set(name, value).ok_or(BadParameter { name, expected })?;
-            } else if let Some(with_alias) = found.with_alias(given, value) {
-                found = with_alias;
             } else if !(is_from_library && matches!(given, "ixlib" | "s")) {
                 others.push(pair);
             }
         }
+        for (alias, name) in ALIASES {
+            others.retain(|pair| {
+                let value = pair.strip_prefix(alias).and_then(|it| it.strip_prefix('='));
+                value.and_then(|it| found.with_alias(name, it)).map(|it| found = it).is_none()
+            });
+        }
         Ok((found, path.with_query((!others.is_empty()).then(|| others.join("&")).as_deref())))
     }
 
-    fn with_alias(mut self, alias: &str, value: &str) -> Option<Parameters> {
-        let (_, name) = ALIASES.into_iter().find(|(it, _)| *it == alias)?;
-        // Applications have this one too.
-        ((alias, value) != ("format", "json")).then(|| self.set(name, value))?.map(|()| self)
+    /// Applications have `format=json` too, and maps a `zoom` without a size.
+    fn with_alias(mut self, name: &str, value: &str) -> Option<Parameters> {
+        let is_foreign = (name, value) == ("fm", "json")
+            || name == "dpr" && self.width.or(self.height).is_none();
+        (!is_foreign).then(|| self.set(name, value))?.map(|()| self)
     }
 
     fn set(&mut self, name: &str, value: &str) -> Option<()> {
@@ -132,7 +137,7 @@ impl Parameters {
             ("fit", "clamp" | "fill" | "fillmax" | "pad" | "scale" | "squeeze") => {
                 set_once(&mut self.fit, Fit::Contain).and(self.replace(Substitute::Clip))
             }
-            ("fit", "facearea") => {
+            ("fit", "facearea" | "aspect-crop") => {
                 set_once(&mut self.fit, Fit::Cover).and(self.replace(Substitute::Crop))
             }
             ("fit", sides) => self.set_sides(sides, Fit::Contain),
