@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::Either;
+use http::header::CONTENT_TYPE;
 use http::{Method, StatusCode};
-use model::image::{ImageFailure, Transform};
+use model::image::{Format, ImageFailure, Transform};
 use ports::Account;
 use wire::exchange::Failure;
 
@@ -45,9 +46,9 @@ pub fn probe(
     (transform, detail): (Transform, Option<&'static str>),
     account: &mut Account,
 ) -> Option<Response> {
-    let request = original.clone().with_image(Some(transform));
+    let request = original.clone().with_image(Some(in_any_format(transform)));
     let Probe::Hit(found) = obtain::probe(world, &request, account) else { return None };
-    Some(respond(world, &request, found, detail, account))
+    has_format(&found, transform).then(|| respond(world, &request, found, detail, account))
 }
 
 /// The same from anywhere. After [`Failure::Image`], the viewer is to get the original.
@@ -57,7 +58,7 @@ pub async fn fetch(
     (transform, detail): (Transform, Option<&'static str>),
     account: &mut Account,
 ) -> Result<Response, CacheError> {
-    let request = original.clone().with_image(Some(transform));
+    let mut request = original.clone().with_image(Some(in_any_format(transform)));
     let marks = &world.fills.marks.missing_images;
     let mark = (request.key, world.ledger.state().applied());
     if let Some(failure) = marks.get(mark, world.host.now()) {
@@ -67,7 +68,7 @@ pub async fn fetch(
         return Err(CacheError::Failed(Failure::Image(ImageFailure::Unchanged)));
     }
     let found = obtain(world, &request, account).boxed();
-    let found = match transform.is_optional() {
+    let mut found = match transform.is_optional() {
         false => found.await,
         true => match within(&*world.host, OPTIONAL_TIMEOUT, found).await {
             Either::Left(found) => found,
@@ -77,7 +78,24 @@ pub async fn fetch(
     if let Err(CacheError::Failed(Failure::Image(failure))) = found {
         marks.set(mark, failure, world.host.now(), RETRY_AFTER);
     }
+    if found.as_ref().is_ok_and(|it| !has_format(it, transform)) {
+        request = original.clone().with_image(Some(transform));
+        found = obtain(world, &request, account).boxed().await;
+    }
     Ok(respond(world, &request, found?, detail, account))
+}
+
+/// Most results are WebP anyway, so a URL that demands it first tries the copy that `Accept` would get.
+/// That is also the key under which 0.5 has stored it.
+fn in_any_format(transform: Transform) -> Transform {
+    Transform { demands_format: false, ..transform }
+}
+
+fn has_format(found: &Representation, transform: Transform) -> bool {
+    let headers = &found.head().headers;
+    !transform.demands_format
+        || original_bytes(headers).is_none()
+        || headers.get(CONTENT_TYPE).is_none_or(|it| it == Format::Webp.media_type())
 }
 
 /// Resizes a `response` of the pass path for its viewer alone. After a failure, it is as it was.

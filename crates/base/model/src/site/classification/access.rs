@@ -213,11 +213,12 @@ mod tests {
             (origin("shield", json!("*")), 6, "shield = \"*\""),
             (origin("adaptive_concurrency", json!(false)), 6, "the key adaptive_concurrency"),
             (origin("health_check", check), 6, "the key health_check.timeout_seconds"),
-            (json!({ "images": { "convert": false } }), 7, "the key images.convert"),
             (json!({ "nextjs_images": false }), 7, "the key nextjs_images"),
         ] {
             assert_eq!(settings(keys), [(protocol, setting.to_owned())]);
         }
+        let images = settings(json!({ "images": { "convert": false } }));
+        assert_eq!(images, [(6, "the key images".into()), (7, "the key images.convert".into())]);
         assert_eq!(settings(rule(json!({ "mode": "count", "block": true }))), []);
     }
 }
