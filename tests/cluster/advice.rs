@@ -2,7 +2,6 @@
 //! following it brings what was foretold.
 
 use std::net::SocketAddr;
-use std::slice;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -76,17 +75,18 @@ async fn publish(stage: &Stage, name: &str, cookies: &str) -> Result<()> {
     Ok(())
 }
 
-/// Lets viewers with a session each ask one edge for what suits `flaws`, for some time.
-async fn visit(door: SocketAddr, name: &str, flaws: &[Flaw]) -> Result<()> {
-    let (host, mut clock) = (format!("{name}.example"), tokio::time::interval(PACE));
+/// Lets viewers with a session each ask one edge for what suits `flaw`, for some time. Each flaw has
+/// its own clock, since the hits of a short lifetime depend on the pace, and large files are slow.
+async fn visit(door: SocketAddr, name: &str, flaw: &Flaw) -> Result<()> {
+    let host = format!("{name}.example");
+    let mut clock = tokio::time::interval(PACE);
     for at in 0..REQUESTS {
         clock.tick().await;
-        for flaw in flaws {
-            let (target, session) = ((flaw.target)(at), format!("session={at}"));
-            let call = Call { headers: &[("cookie", &session)], ..Call::get(&host, &target) };
-            let answer = client::send(door, call, DEADLINE).await?;
-            ensure!(answer.status.is_success(), "{}", answer.status);
-        }
+        let target = (flaw.target)(at);
+        let session = format!("session={at}");
+        let call = Call { headers: &[("cookie", &session)], ..Call::get(&host, &target) };
+        let answer = client::send(door, call, DEADLINE).await?;
+        ensure!(answer.status.is_success(), "{}", answer.status);
     }
     Ok(())
 }
@@ -123,7 +123,7 @@ async fn each_flaw_of_a_site_is_named_and_nothing_else() -> Result<()> {
         publish(&stage, name, flaw.cookies).await?;
     }
     let door = stage.doors()[0];
-    try_join_all(sites.iter().map(|(name, flaw)| visit(door, name, slice::from_ref(flaw)))).await?;
+    try_join_all(sites.iter().map(|(name, flaw)| visit(door, name, flaw))).await?;
     let report = advised(&stage).await?;
     for (name, flaw) in &sites {
         let of = report.advice.iter().filter(|one| one.distribution.as_deref() == Some(name));
@@ -142,8 +142,10 @@ async fn each_flaw_of_a_site_is_named_and_nothing_else() -> Result<()> {
 async fn mending_all_flaws_of_a_site_brings_what_was_foretold() -> Result<()> {
     let stage = stage().await?;
     publish(&stage, "shop", "all").await?;
-    let (flaws, door) = ([CAMPAIGNS, COOKIES, FLEETING, PRIVATE, MEMORY], stage.doors()[0]);
-    visit(door, "shop", &flaws).await?;
+    let flaws = [CAMPAIGNS, COOKIES, FLEETING, PRIVATE, MEMORY];
+    let door = stage.doors()[0];
+    let visit_all = || try_join_all(flaws.iter().map(|flaw| visit(door, "shop", flaw)));
+    visit_all().await?;
     let report = advised(&stage).await?;
     let said: Vec<&str> = report.advice.iter().map(|advice| advice.change.as_str()).collect();
     let is_named = |flaw: &Flaw| said.iter().any(|said| said.contains(flaw.advice));
@@ -159,10 +161,11 @@ async fn mending_all_flaws_of_a_site_brings_what_was_foretold() -> Result<()> {
     ensure!(retry.code == 0 && retry.err.contains("not made again"), "{retry:?}");
     let gains = report.advice.iter().filter(of_site).map(|advice| advice.hit_ratio_points);
     let foretold = report.hit_ratio + gains.sum::<f64>();
-    visit(door, "shop", &flaws).await?;
+    visit_all().await?;
     let after = advised(&stage).await?;
+    eprintln!("foretold {foretold:.1} %, found {:.1} %", after.hit_ratio);
     let off = (after.hit_ratio - foretold).abs();
-    ensure!(off <= OFF_MAX, "{said:?}: foretold {foretold:.1} %, found {:.1} %", after.hit_ratio);
+    ensure!(off <= OFF_MAX, "{said:?}: off by {off:.1} points");
     let rest: Vec<&str> = after.advice.iter().map(|advice| advice.change.as_str()).collect();
     ensure!(rest.iter().all(|one| one.contains(MEMORY.advice)), "{rest:?}");
     stage.end().await
