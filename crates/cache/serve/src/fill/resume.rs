@@ -54,7 +54,8 @@ pub(crate) async fn rest(
     };
     let same = is_same_response(head, &answered.head);
     // Rule R3: purges find the body by the first response's tags, so the rest may have no others.
-    let (secret, host) = (*world.ledger.state().secret(), &request.resolved.requested_url.host);
+    let secret = *world.ledger.state().secret();
+    let host = &request.resolved.requested_url.host;
     let known = caching::tags(&secret, host, &head.headers).ok()?;
     let tags = caching::tags(&secret, host, &answered.head.headers).ok()?;
     if !same || known.union(&tags) != known {

@@ -163,7 +163,8 @@ impl Line<'_> {
             let has_failed = fails_over(group, &answered);
             return if has_failed { self.hedged(second, again).await } else { answered };
         }
-        let (host, health) = (&self.world.host, self.health(first, &outgoing));
+        let host = &self.world.host;
+        let health = self.health(first, &outgoing);
         let others = self.health(second, &outgoing).admission(host.now());
         let fails = |answered: &Answered| fails_over(group, answered);
         let choice = match (outgoing.occasion, others) {

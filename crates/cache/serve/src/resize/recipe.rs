@@ -70,7 +70,8 @@ impl Job {
             }
         };
         let work = work.await;
-        let (hash, bytes) = (download.hasher.finalize(), download.hasher.count());
+        let hash = download.hasher.finalize();
+        let bytes = download.hasher.count();
         let pieces = download.pieces.clone();
         response.body = download.into_body();
         let work = work?;

@@ -62,7 +62,8 @@ fn a_crowd_does_not_wait_for_the_end_of_a_slow_body() {
 
 #[test]
 fn only_the_request_that_began_a_fetch_remembers_its_content_for_advice() {
-    let (lab, head) = (Lab::alone(), Gate::default());
+    let lab = Lab::alone();
+    let head = Gate::default();
     lab.origin.on("/a", Reply::new(FRESH, "all").held_at(&head));
     let viewers: Vec<Viewer> = (0..3).map(|_| lab.get("n1", "/a")).collect();
     head.open();
@@ -203,7 +204,8 @@ fn stalled_leader(lab: &Lab) -> (Viewer, BoxFuture<'static, ()>) {
 
 #[test]
 fn stalled_leader_does_not_hold_up_a_request_that_joins() {
-    let (lab, head) = (Lab::alone(), Gate::default());
+    let lab = Lab::alone();
+    let head = Gate::default();
     lab.origin.on("/a", Reply::new(FRESH, "all").held_at(&head));
     let (leader, request) = stalled_leader(&lab);
     let joiner = lab.get("n1", "/a");
@@ -216,7 +218,8 @@ fn stalled_leader_does_not_hold_up_a_request_that_joins() {
 
 #[test]
 fn fill_gets_a_task_when_its_leader_leaves_before_the_head() {
-    let (lab, head) = (Lab::alone(), Gate::default());
+    let lab = Lab::alone();
+    let head = Gate::default();
     lab.origin.on("/a", Reply::new(FRESH, "all").held_at(&head));
     drop(stalled_leader(&lab));
     head.open();
@@ -227,7 +230,8 @@ fn fill_gets_a_task_when_its_leader_leaves_before_the_head() {
 
 #[test]
 fn private_response_that_arrives_whole_needs_no_task() {
-    let (lab, head) = (Lab::alone(), Gate::default());
+    let lab = Lab::alone();
+    let head = Gate::default();
     lab.origin.on("/a", Reply::new("cache-control:private", "mine").held_at(&head));
     let (leader, request) = stalled_leader(&lab);
     head.open();
