@@ -262,7 +262,11 @@ def check_never_larger(node):
     gps[0x0112] = 6
     publish("/coarse.jpeg", photograph((900, 600)), quality=10, optimize=True, exif=gps)
     FILES["/coarse.jpeg"] += b"secret video"
-    for path in ["/qr.png", "/screenshot.png", "/coarse.webp", "/coarse.jpeg"]:
+    publish("/turned.png", code.resize((960, 480), Image.Resampling.NEAREST), exif=gps)
+    publish("/turned.webp", photograph((900, 600)), quality=5, exif=gps)
+    # Browsers ignore the orientation in a WebP, so its pixels must be turned.
+    assert opened(node.get("/turned.webp?w=1920&q=95", **WEBP)).size == (600, 900)
+    for path in ["/qr.png", "/screenshot.png", "/coarse.webp", "/coarse.jpeg", "/turned.png"]:
         upright = ImageOps.exif_transpose(Image.open(io.BytesIO(FILES[path])))
         for query in ["w=640", "w=1920&q=95"]:
             response = node.get(f"{path}?{query}", **WEBP)
@@ -270,7 +274,9 @@ def check_never_larger(node):
             assert b"secret" not in response.content
             assert difference(ImageOps.exif_transpose(opened(response)), upright) < 6, (path, query)
     assert opened(node.get("/qr.png?w=640&fm=jpg")).format == "JPEG"
+    before = counts(node)["computed"]
     assert opened(node.get("/coarse.jpeg?w=1920&q=95&fm=webp")).format == "WEBP"
+    assert counts(node)["computed"] == before
     assert opened(node.get("/coarse.webp?w=1920")).format == "JPEG"
     assert opened(node.get("/qr.png?w=300&h=100&fit=crop", **WEBP)).size == (300, 100)
     assert b"VP8L" in node.get("/screenshot.png?w=1920&fm=webp").content[:40]

@@ -12,17 +12,21 @@ use crate::directive::CacheControl;
 use crate::directive::targeted::CDN_CACHE_CONTROL;
 use crate::field;
 
-/// Headers that describe the bytes or the lifetime of a template, and not of its page.
-static OF_A_TEMPLATE: [HeaderName; 10] = [
+/// Headers with a checksum of the content, which are wrong once that is changed.
+pub static DIGEST_FIELDS: [HeaderName; 5] = [
+    HeaderName::from_static("content-digest"),
+    HeaderName::from_static("content-md5"),
+    HeaderName::from_static("digest"),
+    HeaderName::from_static("repr-digest"),
+    HeaderName::from_static("x-goog-hash"),
+];
+/// Other headers that describe the bytes or the lifetime of a template, and not of its page.
+static OF_A_TEMPLATE: [HeaderName; 6] = [
     ACCEPT_RANGES,
     CONTENT_LENGTH,
     ETAG,
     EXPIRES,
     LAST_MODIFIED,
-    HeaderName::from_static("content-digest"),
-    HeaderName::from_static("content-md5"),
-    HeaderName::from_static("digest"),
-    HeaderName::from_static("repr-digest"),
     HeaderName::from_static("surrogate-control"),
 ];
 
@@ -92,7 +96,9 @@ pub fn set_assembled(headers: &mut HeaderMap, policy: &CachePolicy) {
     };
     headers.insert(CACHE_CONTROL, HeaderValue::from_static(value));
     let targets = policy.cache_control_targets.iter().map(|name| name.as_header());
-    for name in OF_A_TEMPLATE.iter().chain([&CDN_CACHE_CONTROL]).chain(targets) {
+    for name in
+        OF_A_TEMPLATE.iter().chain(&DIGEST_FIELDS).chain([&CDN_CACHE_CONTROL]).chain(targets)
+    {
         headers.remove(name);
     }
 }

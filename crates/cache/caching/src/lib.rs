@@ -35,7 +35,8 @@ mod testing;
 
 pub use directive::{CacheControl, RequestDirectives, Seconds, targeted};
 pub use downstream::{
-    demands_revalidation, set_assembled, set_browser_ttl, set_least_lifetime, set_shared_lifetime,
+    DIGEST_FIELDS, demands_revalidation, set_assembled, set_browser_ttl, set_least_lifetime,
+    set_shared_lifetime,
 };
 pub use encode::{
     Coding, Encoding, Unencodable, encodable, encode_fields, encode_fields_as, encoded_key,
@@ -68,6 +69,8 @@ pub use status::{CacheStatus, Handling};
 pub use storable::{
     Obstacles, Storability, Terms, is_public, is_shareable_error, reusable, storable, storable_post,
 };
-pub use tags::{TAG_FIELDS, add_tag, has_added_tag, is_tag_field, tag_names, tags};
+pub use tags::{
+    TAG_FIELDS, add_tag, add_tag_list, has_added_tag, is_tag_field, tag_list, tag_names, tags,
+};
 pub use unstorable::Unstorable;
 pub use variant::{Vary, add_vary, implicit_vary, selectors, variant_key, varies_by_coding, vary};

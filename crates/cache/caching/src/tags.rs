@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use http::{HeaderMap, HeaderName};
+use http::{HeaderMap, HeaderName, HeaderValue};
 use model::limits::TAGS_MAX;
 use model::{Host, Secret, Tag, Tags};
 
@@ -31,12 +31,22 @@ pub fn is_tag_field(name: &HeaderName) -> bool {
 /// The tags of a response of `host`, as marks made with the mesh's `secret`. An error if there are
 /// too many or invalid ones.
 pub fn tags(secret: &Secret, host: &Host, response: &HeaderMap) -> Result<Tags, Unstorable> {
-    let (words, groups) = names(response)?;
-    if words.is_empty() && groups.is_empty() {
-        return Ok(Tags::NONE);
+    let all = with_groups(host, response)?;
+    Ok(if all.is_empty() { Tags::NONE } else { Tags::of(secret, all.iter().map(Tag::as_str)) })
+}
+
+/// The tags and groups of a response of `host`, for [`add_tag_list`].
+pub fn tag_list(host: &Host, response: &HeaderMap) -> Result<HeaderValue, Unstorable> {
+    let all = with_groups(host, response)?;
+    let list = Vec::from_iter(all.iter().map(Tag::as_str)).join(" ");
+    HeaderValue::try_from(list).map_err(|_| Unstorable::Tags)
+}
+
+/// Makes every purge by tag or group cover `response` that covers the one with this [`tag_list`].
+pub fn add_tag_list(response: &mut HeaderMap, list: &HeaderValue) {
+    if !list.is_empty() {
+        response.append(&SURROGATE_KEY, list.clone());
     }
-    let groups: Vec<Tag> = groups.iter().map(|group| groups::tag(host, group)).collect();
-    Ok(Tags::of(secret, words.iter().chain(&groups).map(Tag::as_str)))
 }
 
 /// The names of a response's tags and groups, for people.
@@ -49,7 +59,7 @@ pub fn tag_names(response: &HeaderMap) -> Vec<String> {
 /// Adds `tag` to a response, unless it has it.
 pub fn add_tag(response: &mut HeaderMap, tag: &'static str) {
     if !has_added_tag(response, tag) {
-        response.append(&SURROGATE_KEY, http::HeaderValue::from_static(tag));
+        response.append(&SURROGATE_KEY, HeaderValue::from_static(tag));
     }
 }
 
@@ -61,6 +71,12 @@ pub fn has_added_tag(response: &HeaderMap, tag: &str) -> bool {
 /// Fails if a response has too many tags or invalid ones.
 pub(crate) fn check(response: &HeaderMap) -> Result<(), Unstorable> {
     names(response).map(drop)
+}
+
+fn with_groups(host: &Host, response: &HeaderMap) -> Result<Vec<Tag>, Unstorable> {
+    let (mut tags, groups) = names(response)?;
+    tags.extend(groups.iter().map(|group| groups::tag(host, group)));
+    Ok(tags)
 }
 
 /// Its tags and its groups.

@@ -12,7 +12,8 @@ pub(crate) fn inspect(file: &[u8], transform: Transform) -> Result<Estimate, Ima
     Ok(Estimate::of(&header(file, transform)?, transform, file.len() as u64))
 }
 
-/// The result, within `memory_bytes`.
+/// The result, within `memory_bytes`. A WebP may be followed by a smaller file in another format, so
+/// that one computation serves the viewers who demand WebP and those who only accept it.
 pub(crate) fn convert(
     mut file: Vec<u8>,
     transform: Transform,
@@ -41,7 +42,11 @@ pub(crate) fn convert(
     let stripped = may_send_original(&header, transform).then(|| {
         metadata::stripped(&file, header.format, header.geometry.orientation, result.len())
     });
-    let result = stripped.flatten().unwrap_or(result);
+    let has_two_formats = transform.format == Some(Format::Webp) && header.format != Format::Webp;
+    let result = match stripped.flatten() {
+        Some(stripped) if has_two_formats => [result, stripped].concat(),
+        stripped => stripped.unwrap_or(result),
+    };
     Some(result).filter(|it| it.len() as u64 <= FILE_BYTES_MAX).ok_or(ImageFailure::TooLarge)
 }
 
@@ -56,12 +61,10 @@ fn header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure> {
 }
 
 /// Whether the original's own pixels would do: they have the shape that is wanted, and a format that
-/// the viewer takes. Every viewer takes JPEG and PNG, unless the URL names another format.
+/// the viewer may take. Every viewer takes JPEG and PNG, unless the URL names another format.
 fn may_send_original(header: &Header, transform: Transform) -> bool {
     let is_accepted = match transform.format {
-        Some(format) if format == header.format => true,
-        Some(Format::Webp) => !transform.demands_format,
-        Some(Format::Jpeg | Format::Png) => false,
+        Some(format) => format == header.format || format == Format::Webp,
         None => header.format != Format::Webp,
     };
     is_accepted && !header.geometry.is_cropped()

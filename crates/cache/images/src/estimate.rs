@@ -43,7 +43,7 @@ impl Estimate {
             BASE_BYTES + file_bytes + decoding.max(target * per_pixel(is_lossless))
         };
         // The bounds count only by the geometry that they give.
-        let settings = Transform { width: 0, height: 0, has_nextjs_lifetime: false, ..transform };
+        let settings = Transform { width: 0, height: 0, ..transform.without_flags() };
         let fit = if transform.is_optional() { transform.fit } else { model::image::Fit::Contain };
         Estimate {
             result: format!("{geometry},{}", Transform { fit, ..settings }),

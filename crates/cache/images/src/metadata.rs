@@ -31,10 +31,8 @@ const WEBP_FLAGS_AT: usize = 20;
 
 const START_OF_SCAN: u8 = 0xda;
 const END_OF_IMAGE: u8 = 0xd9;
-const JPEG_START: [u8; 2] = [0xff, 0xd8];
-/// An Exif segment with only an orientation, up to its value.
-const EXIF_BEFORE_ORIENTATION: &[u8] =
-    b"\xff\xe1\0\x22Exif\0\0MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0";
+/// Exif data with only an orientation, up to its value.
+const EXIF_BEFORE_ORIENTATION: &[u8] = b"MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0";
 
 /// A segment or chunk.
 struct Part<'a> {
@@ -49,6 +47,10 @@ impl Part<'_> {
     /// For a PNG, whether it follows the last of them.
     fn has_pixels(&self) -> bool {
         matches!(self.name, [START_OF_SCAN] | b"IEND" | b"VP8 " | b"VP8L")
+    }
+
+    fn is_exif(&self) -> bool {
+        self.name == b"eXIf" || self.name == [0xe1] && self.data.starts_with(b"Exif\0")
     }
 }
 
@@ -77,32 +79,35 @@ pub(crate) fn has_notice_or_hdr(file: &[u8], format: Format) -> bool {
         })
 }
 
-/// `file` without metadata, if that has fewer than `bytes_max`. Only a JPEG can state an
-/// `orientation` that all browsers follow.
+/// `file` without metadata but for its `orientation`, if that has fewer than `bytes_max`.
 pub(crate) fn stripped(
     file: &[u8],
     format: Format,
     orientation: u32,
     bytes_max: usize,
 ) -> Option<Vec<u8>> {
-    let mut result = match (format, orientation) {
-        (Format::Jpeg, 1) => JPEG_START.to_vec(),
-        (Format::Jpeg, _) => {
-            [&JPEG_START, EXIF_BEFORE_ORIENTATION, &[orientation as u8], &[0; 6]].concat()
+    let exif = if orientation == 1 { None } else { Some(orientation_part(format, orientation)?) };
+    let mut unplaced = exif.as_deref();
+    let mut pieces = vec![file.get(..start_bytes(format))?];
+    let mut has_pixels = false;
+    for part in parts(file, format) {
+        if is_displayed(&part, format) {
+            has_pixels |= part.has_pixels();
+            pieces.push(part.whole);
+        } else if part.is_exif() {
+            // Browsers look for it where the format puts it, so it takes the place of the old one.
+            pieces.extend(unplaced.take());
         }
-        (Format::Png | Format::Webp, 1) => file.get(..start_bytes(format))?.to_vec(),
-        (Format::Png | Format::Webp, _) => return None,
-    };
-    let displayed = || parts(file, format).filter(|part| is_displayed(part, format));
-    let end: &[u8] = if format == Format::Jpeg { &[0xff, END_OF_IMAGE] } else { &[] };
-    let bytes = result.len() + displayed().map(|part| part.whole.len()).sum::<usize>() + end.len();
-    // Without its pixels, the file is not as this module understands it.
-    if bytes >= bytes_max || !displayed().any(|it| it.has_pixels()) {
+    }
+    if format == Format::Jpeg {
+        pieces.push(&[0xff, END_OF_IMAGE]);
+    }
+    let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
+    let is_understood = has_pixels && unplaced.is_none();
+    if bytes >= bytes_max || !is_understood {
         return None;
     }
-    result.reserve_exact(bytes - result.len());
-    displayed().for_each(|part| result.extend(part.whole));
-    result.extend(end);
+    let mut result = pieces.concat();
     if format == Format::Webp {
         result[4..8].copy_from_slice(&(bytes as u32 - 8).to_le_bytes());
         if result[12..].starts_with(b"VP8X") {
@@ -122,6 +127,22 @@ pub(crate) fn read_exif(exif: &[u8]) -> Option<exif::Exif> {
 /// Whether a JPEG has its end marker.
 pub(crate) fn has_end(jpeg: &[u8]) -> bool {
     parts(jpeg, Format::Jpeg).any(|part| part.name == [END_OF_IMAGE])
+}
+
+/// A segment or chunk with Exif data that states nothing but `orientation`. Browsers ignore that in a
+/// WebP.
+fn orientation_part(format: Format, orientation: u32) -> Option<Vec<u8>> {
+    let exif = [EXIF_BEFORE_ORIENTATION, &[orientation as u8], &[0; 6]].concat();
+    let length = exif.len() as u32;
+    match format {
+        Format::Jpeg => Some([&[0xff, 0xe1, 0, length as u8 + 8][..], b"Exif\0\0", &exif].concat()),
+        Format::Png => {
+            let named = [&b"eXIf"[..], &exif].concat();
+            let checksum = crc32fast::hash(&named).to_be_bytes();
+            Some([&length.to_be_bytes()[..], &named, &checksum].concat())
+        }
+        Format::Webp => None,
+    }
 }
 
 fn is_srgb(chromaticities: &[u8]) -> bool {

@@ -186,6 +186,9 @@ impl Resolved {
         let key = self.original_key(headers);
         match headers.metadata.image {
             Some(image) => CacheKey::of(&[b"image", key.as_bytes(), image.to_string().as_bytes()]),
+            None if headers.metadata.source_tags.is_some() => {
+                CacheKey::of(&[b"optimized", key.as_bytes()])
+            }
             None => key,
         }
     }

@@ -12,7 +12,7 @@ use futures_util::future::Either;
 use http::header::CONTENT_TYPE;
 use http::{Method, StatusCode};
 use model::image::{Format, ImageFailure, Transform};
-use ports::Account;
+use ports::{Account, Entry};
 use wire::exchange::Failure;
 
 use crate::buffer::reader::discard;
@@ -43,28 +43,31 @@ const OPTIONAL_TIMEOUT: Duration = Duration::from_secs(1);
 pub fn probe(
     world: &Arc<World>,
     original: &CacheRequest,
-    (transform, detail): (Transform, Option<&'static str>),
+    transform: Transform,
+    detail: Option<&'static str>,
     account: &mut Account,
 ) -> Option<Response> {
-    let request = original.clone().with_image(Some(in_any_format(transform)));
+    let request = original.clone().with_image(Some(transform));
     let Probe::Hit(found) = obtain::probe(world, &request, account) else { return None };
-    has_format(&found, transform).then(|| respond(world, &request, found, detail, account))
+    Some(respond(world, &request, found, detail, account))
 }
 
 /// The same from anywhere. After [`Failure::Image`], the viewer is to get the original.
 pub async fn fetch(
     world: &Arc<World>,
     original: &CacheRequest,
-    (transform, detail): (Transform, Option<&'static str>),
+    transform: Transform,
+    detail: Option<&'static str>,
     account: &mut Account,
 ) -> Result<Response, CacheError> {
-    let mut request = original.clone().with_image(Some(in_any_format(transform)));
+    let exact = || original.clone().with_image(Some(transform));
+    let mut request = negotiated_webp(world, original, transform).await.unwrap_or_else(exact);
     let marks = &world.fills.marks.missing_images;
     let mark = (request.key, world.ledger.state().applied());
     if let Some(failure) = marks.get(mark, world.host.now()) {
         return Err(CacheError::Failed(Failure::Image(failure)));
     }
-    if transform.is_optional() && !has_copy(world, &request).await {
+    if transform.is_optional() && stored_copy(world, &request).await.is_none() {
         return Err(CacheError::Failed(Failure::Image(ImageFailure::Unchanged)));
     }
     let found = obtain(world, &request, account).boxed();
@@ -78,17 +81,27 @@ pub async fn fetch(
     if let Err(CacheError::Failed(Failure::Image(failure))) = found {
         marks.set(mark, failure, world.host.now(), RETRY_AFTER);
     }
+    // The original of a negotiated copy may have changed.
     if found.as_ref().is_ok_and(|it| !has_format(it, transform)) {
-        request = original.clone().with_image(Some(transform));
+        request = exact();
         found = obtain(world, &request, account).boxed().await;
     }
     Ok(respond(world, &request, found?, detail, account))
 }
 
-/// Most results are WebP anyway, so a URL that demands it first tries the copy that `Accept` would get.
-/// That is also the key under which 0.5 has stored it.
-fn in_any_format(transform: Transform) -> Transform {
-    Transform { demands_format: false, ..transform }
+/// For a URL that demands WebP, the request for the copy that `Accept` has got, if this node has that as
+/// WebP. 0.5 has stored the results of both under that key.
+async fn negotiated_webp(
+    world: &World,
+    original: &CacheRequest,
+    transform: Transform,
+) -> Option<CacheRequest> {
+    let negotiated =
+        transform.demands_format.then_some(Transform { demands_format: false, ..transform })?;
+    let request = original.clone().with_image(Some(negotiated));
+    let entry = stored_copy(world, &request).await?;
+    let media_type = entry.copy()?.object.head.headers.get(&CONTENT_TYPE)?;
+    (media_type == Format::Webp.media_type().as_bytes()).then_some(request)
 }
 
 fn has_format(found: &Representation, transform: Transform) -> bool {
@@ -157,14 +170,14 @@ pub fn prefetch(
     world.host.spawn(task.boxed());
 }
 
-/// Whether memory or a disk has a copy that is not purged.
-async fn has_copy(world: &World, request: &CacheRequest) -> bool {
+/// The copy in memory or on a disk, unless it is purged.
+async fn stored_copy(world: &World, request: &CacheRequest) -> Option<Arc<Entry>> {
     for _ in 0..obtain::LOADS_MAX {
         let found = lookup::find(world, request);
-        let Some(load) = found.load(world) else { return found.copy.is_some() };
+        let Some(load) = found.load(world) else { return found.copy };
         load.await;
     }
-    false
+    None
 }
 
 fn respond(

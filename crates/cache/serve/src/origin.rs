@@ -82,6 +82,9 @@ pub(crate) async fn ask(
         let rules = Rules { all: &site.origin_responses, ..request.resolved.origin_rules() };
         rules.add_tags(head.status, &mut head.headers);
     }
+    if let Some(list) = &request.headers.metadata.source_tags {
+        caching::add_tag_list(&mut head.headers, list);
+    }
     // During a long download, the fields would keep the connection's first read buffer in memory.
     if answered.body_bytes.is_none_or(|bytes| bytes > CHUNK_BYTES_MAX as u64) {
         head.headers = Fields::pack(&head.headers).unpack();

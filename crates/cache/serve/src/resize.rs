@@ -5,6 +5,7 @@ mod recipe;
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use http::header::{
     CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, EXPIRES, IF_NONE_MATCH,
 };
@@ -21,17 +22,9 @@ use crate::world::World;
 use recipe::Job;
 
 const ORIGINAL_BYTES: HeaderName = HeaderName::from_static("shoal-original-bytes");
-/// What a result does not inherit. It keeps `Last-Modified`, by which caches guess its lifetime.
-static OF_THE_ORIGINAL: [HeaderName; 8] = [
-    CONTENT_ENCODING,
-    CONTENT_LENGTH,
-    CONTENT_TYPE,
-    HeaderName::from_static("content-digest"),
-    HeaderName::from_static("content-md5"),
-    HeaderName::from_static("digest"),
-    HeaderName::from_static("repr-digest"),
-    HeaderName::from_static("x-goog-hash"),
-];
+/// What a result does not inherit, besides digests. It keeps `Last-Modified`, by which caches guess
+/// its lifetime.
+static OF_THE_ORIGINAL: [HeaderName; 3] = [CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE];
 
 /// The size of the original, if `response` is a result.
 pub fn original_bytes(response: &HeaderMap) -> Option<u64> {
@@ -85,6 +78,7 @@ pub(crate) async fn apply(
             }
         },
     };
+    let result = choose_file(result, transform);
     let media_type = Format::of(&result).map_or("application/octet-stream", Format::media_type);
     let etag = format!("{prefix}{}\"", &blake3::hash(&result).to_hex()[..16]);
     let etag = HeaderValue::try_from(etag).expect("hashes are printable");
@@ -95,6 +89,16 @@ pub(crate) async fn apply(
     Ok(())
 }
 
+/// A worker's WebP may be followed by a smaller file, which is for viewers who do not demand WebP.
+fn choose_file(mut result: Bytes, transform: Transform) -> Bytes {
+    let webp_bytes = match result.first_chunk::<8>() {
+        Some([b'R', b'I', b'F', b'F', length @ ..]) => u32::from_le_bytes(*length) as usize + 8,
+        _ => return result,
+    };
+    let smaller = result.split_off(webp_bytes.min(result.len()));
+    if transform.demands_format || smaller.is_empty() { result } else { smaller }
+}
+
 fn replace_body(
     response: &mut UpstreamResponse,
     original_bytes: u64,
@@ -102,7 +106,10 @@ fn replace_body(
     body: Body,
 ) {
     let headers = &mut response.head.headers;
-    OF_THE_ORIGINAL.iter().for_each(|name| drop(headers.remove(name)));
+    OF_THE_ORIGINAL
+        .iter()
+        .chain(&caching::DIGEST_FIELDS)
+        .for_each(|name| drop(headers.remove(name)));
     headers.insert(ORIGINAL_BYTES, original_bytes.into());
     headers.insert(ETAG, etag);
     response.body_bytes = body.bytes();

@@ -31,7 +31,8 @@ pub(crate) fn probe(
         return image::probe(
             &edge.world,
             &lookup.request,
-            (wanted.transform, wanted.detail),
+            wanted.transform,
+            wanted.detail,
             account,
         )
         .map(Outcome::Response);

@@ -468,6 +468,7 @@ mod tests {
             is_background: false,
             request_id: None,
             image: None,
+            source_tags: None,
             rule_headers: Some(Arc::new(value("credentials a=Yg"))),
         };
         let frame = asked.encode();
@@ -588,5 +589,13 @@ mod tests {
         asked.headers.metadata.image = model::image::Transform::parse("64,0,contain,75,webp");
         assert_eq!(Question::decode(&asked.encode_for(6).unwrap()).unwrap(), asked);
         assert_eq!(asked.encode_for(5), None);
+    }
+
+    #[test]
+    fn only_protocol_7_is_asked_to_add_the_tags_of_a_source() {
+        let mut question = question();
+        question.headers.metadata.source_tags = Some(Arc::new("a b".parse().unwrap()));
+        assert_eq!(Question::decode(&question.encode_for(7).unwrap()).unwrap(), question);
+        assert_eq!(question.encode_for(6), None);
     }
 }

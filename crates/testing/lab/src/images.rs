@@ -9,7 +9,7 @@ use model::limits::images::FILE_BYTES_MAX;
 use ports::{ImageClient, ImageJob};
 
 /// Its result is the start of a WebP file, the transform, and the first 200 bytes of the original.
-/// An original that is the name of a failure gives that failure.
+/// An original that is the name of a failure gives that failure, and `smaller` is smaller than its WebP.
 pub(crate) struct TextImages;
 
 /// The original, once it is inspected, and the result.
@@ -42,6 +42,9 @@ impl ImageJob for TextJob {
         let transform = transform.without_flags().to_string();
         self.original = String::from_utf8_lossy(&original.concat()).into_owned();
         self.result = format!("RIFF....WEBP {transform} of {:.200}", self.original);
+        if self.original == "smaller" {
+            self.result = "RIFF\x04\0\0\0WEBPsmaller".to_owned();
+        }
         Box::pin(ready(Ok(transform)))
     }
 

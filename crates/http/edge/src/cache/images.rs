@@ -27,8 +27,8 @@ pub(super) async fn fetch(
     handler: &mut Handler,
     account: &mut Account,
 ) -> Result<Result<Response, ImageFailure>, CacheError> {
-    let optimizer = optimizer_request(original, wanted);
     let may_share = wanted.transform.has_nextjs_lifetime && image::is_anonymous(original);
+    let optimizer = optimizer_request(original, wanted, may_share);
     if let Some(request) = optimizer.as_ref().filter(|_| may_share)
         && let Probe::Hit(found) = viewer::probe(world, request, account)
         && is_image(found.head())
@@ -37,13 +37,14 @@ pub(super) async fn fetch(
         return Ok(Ok(viewer::respond(world, request, found, true, account)));
     }
     let mut own =
-        match image::fetch(world, original, (wanted.transform, wanted.detail), account).await {
+        match image::fetch(world, original, wanted.transform, wanted.detail, account).await {
             Err(CacheError::Failed(Failure::Image(failure))) => Err(failure),
             result => Ok(result?),
         };
-    let Some(request) = optimizer else { return Ok(own) };
+    let Some(mut request) = optimizer else { return Ok(own) };
     let optimized = match &mut own {
-        Err(_) if may_share && is_shared(world, original).await => {
+        Err(_) if may_share && let Some(tags) = shared_source_tags(world, original).await => {
+            request.headers.metadata.source_tags = Some(Arc::new(tags));
             shared(world, &request, account).await
         }
         Err(_) => private(world, &request, account).await,
@@ -77,7 +78,11 @@ pub(super) fn note_original(
 }
 
 /// The viewer has only passed the guards of the source, so the optimizer's behavior must have none.
-fn optimizer_request(source: &CacheRequest, wanted: &ImageLookup) -> Option<Box<CacheRequest>> {
+fn optimizer_request(
+    source: &CacheRequest,
+    wanted: &ImageLookup,
+    may_share: bool,
+) -> Option<Box<CacheRequest>> {
     let Resolved { distribution, stored_url, .. } = &source.resolved;
     let url = Attributes { path: wanted.optimizer_url.clone()?, ..Attributes::clone(stored_url) };
     let resolved = Resolved::of(distribution.clone(), Arc::new(url));
@@ -87,23 +92,24 @@ fn optimizer_request(source: &CacheRequest, wanted: &ImageLookup) -> Option<Box<
     // Every purge of the source covers it.
     let urls = [stored_url].into_iter().chain(source.resolved.other_urls());
     let resolved = resolved.with_other_urls(urls.map(|it| it.path.clone()));
-    let key = resolved.key(&source.headers);
-    Some(Box::new(CacheRequest { resolved, key, may_pass: false, ..source.clone() }))
+    let mut headers = source.headers.clone();
+    // The key does not depend on the tags, which only a fetch needs.
+    headers.metadata.source_tags = may_share.then(|| Arc::new(HeaderValue::from_static("")));
+    let key = resolved.key(&headers);
+    Some(Box::new(CacheRequest { resolved, key, headers, may_pass: false, ..source.clone() }))
 }
 
-/// Whether all viewers get the same `source`, and may for hours. The optimizer calls its results public
-/// in any case, and leaves out the tags by which they would be purged.
-async fn is_shared(world: &Arc<World>, source: &CacheRequest) -> bool {
+/// The tags of `source`, if all viewers get the same one, and may for hours. The optimizer calls its
+/// results public in any case, and leaves out the tags by which they would be purged.
+async fn shared_source_tags(world: &Arc<World>, source: &CacheRequest) -> Option<HeaderValue> {
     let request = CacheRequest { may_pass: false, ..source.clone() };
     let mut account = Account::open(world.host.now(), request.tier, request.method.clone());
-    let found = viewer::fetch(world, &request, false, &mut account).await;
-    found.is_ok_and(|it| {
-        let Head { status, headers, .. } = it.head();
-        *status == StatusCode::OK
-            && !caching::demands_revalidation(headers, &source.resolved.behavior().cache_policy)
-            && caching::tag_names(headers).is_empty()
-            && (it.is_shared() || image::lacks_only_a_lifetime(&request, it.head()))
-    })
+    let found = viewer::fetch(world, &request, false, &mut account).await.ok()?;
+    let Head { status, headers, .. } = found.head();
+    let is_shared = *status == StatusCode::OK
+        && !caching::demands_revalidation(headers, &source.resolved.behavior().cache_policy)
+        && (found.is_shared() || image::lacks_only_a_lifetime(&request, found.head()));
+    caching::tag_list(&source.resolved.requested_url.host, headers).ok().filter(|_| is_shared)
 }
 
 /// `None` unless the origin has an optimizer that takes the image.

@@ -22,9 +22,6 @@ use wire::exchange::Failure;
 use crate::Edge;
 use crate::refusal::Refusal;
 
-/// Fields about the bytes that a viewer has sent, which the origin does not get.
-const ABOUT_THE_BYTES: [&str; 4] = ["content-digest", "repr-digest", "digest", "content-md5"];
-
 /// `body` with the fields encrypted that the encryption `name` lists.
 pub(super) async fn fields(
     edge: &Arc<Edge>,
@@ -49,7 +46,7 @@ pub(super) async fn fields(
     if let Some(said) = &mut account.said {
         *said.encrypted_fields.get_or_insert(0) += sealer.sealed;
     }
-    ABOUT_THE_BYTES.iter().for_each(|name| drop(headers.remove(*name)));
+    caching::DIGEST_FIELDS.iter().for_each(|name| drop(headers.remove(name)));
     headers.insert(CONTENT_LENGTH, HeaderValue::from(held.content.len()));
     Ok(Body::from_bytes(Bytes::from_owner(held)))
 }

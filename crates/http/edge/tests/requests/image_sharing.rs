@@ -124,6 +124,14 @@ fn unshared_original_that_stands_in_is_fetched_once_and_not_stored() {
 }
 
 #[test]
+fn demand_for_webp_fetches_an_unshared_original_once() {
+    let lab = lab("cache-control:private", "smaller");
+    assert_eq!(get(&lab, SMALL, "").body(), "smaller");
+    assert!(get(&lab, "/a.jpg?w=64&fm=webp", "").body().starts_with("RIFF"));
+    assert_eq!(lab.origin.count(), 2);
+}
+
+#[test]
 fn cache_status_names_what_is_done_in_place_of_a_value() {
     let lab = lab("cache-control:max-age=60", "one");
     for _ in 0..2 {
@@ -193,12 +201,7 @@ fn route_without_a_lifetime_is_not_shared_if_the_origin_got_a_viewers_key() {
 #[test]
 fn optimizer_gets_what_cannot_be_resized_and_is_shared_only_if_the_source_is() {
     for failure in ["image-unchanged", "image-damaged", "image-overload"] {
-        for (control, is_shared) in [
-            ("max-age=0", true),
-            ("private", false),
-            ("no-cache", false),
-            ("max-age=0|surrogate-key:pictures", false),
-        ] {
+        for (control, is_shared) in [("max-age=0", true), ("private", false), ("no-cache", false)] {
             let lab = lab(&format!("etag:\"1\"|cache-control:{control}"), failure);
             let viewers = [(); 2].map(|()| get(&lab, NEXTJS, ""));
             assert!(viewers.iter().all(|it| it.body() == "optimized"), "{failure} {control}");
@@ -207,6 +210,29 @@ fn optimizer_gets_what_cannot_be_resized_and_is_shared_only_if_the_source_is() {
             lab.purge("/a.jpg");
             assert!(!is_hit(&get(&lab, NEXTJS, "")));
         }
+    }
+}
+
+#[test]
+fn optimizers_result_has_the_tags_of_its_source() {
+    for (tags, purged) in [
+        ("surrogate-key:a pictures", "pictures"),
+        ("cache-tag:a, pictures", "pictures"),
+        ("cache-groups:\"a b\"", "cache-group:shop.example:a%20b"),
+    ] {
+        let lab = lab(&format!("etag:\"1\"|cache-control:max-age=0|{tags}"), "image-unchanged");
+        // The origin answers this one, and its copy has no tags.
+        get(&lab, NEXTJS, "via:1.1 proxy");
+        get(&lab, NEXTJS, "");
+        lab.purge_tag("another");
+        lab.wait(14_000);
+        let viewer = get(&lab, NEXTJS, "");
+        assert!(is_hit(&viewer) && viewer.body() == "optimized", "{tags}");
+        assert_eq!(viewer.header("surrogate-key"), "");
+
+        lab.purge_tag(purged);
+        lab.origin.on(NEXTJS, Reply::new(JPEG, "again"));
+        assert_eq!(get(&lab, NEXTJS, "").body(), "again", "{tags}");
     }
 }
 

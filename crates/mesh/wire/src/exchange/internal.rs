@@ -23,6 +23,8 @@ const BACKGROUND: &str = "x-forwarded-shoal-background";
 const REQUEST_ID: &str = "shoal-request-id";
 /// Since protocol 6.
 const IMAGE: &str = "x-forwarded-shoal-image";
+/// Since protocol 7.
+const SOURCE_TAGS: &str = "x-forwarded-shoal-tags";
 const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
 const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
 const PREFETCH: &str = "shoal-prefetch";
@@ -54,7 +56,8 @@ pub fn ordinary_bytes(answer: &HeaderMap) -> Option<u64> {
 fn is_internal(name: &HeaderName) -> bool {
     match name.as_str() {
         RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
-        | BACKGROUND | IMAGE | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
+        | BACKGROUND | IMAGE | SOURCE_TAGS | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR
+        | ORIGIN | PORT => true,
         _ => name == CONTEXT,
     }
 }
@@ -71,6 +74,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         pool_member,
         rule_headers,
         image,
+        source_tags,
         request_id,
     } = &headers.metadata;
     let bytes = |value: &HeaderValue| value.as_bytes().to_vec();
@@ -80,6 +84,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         (RULE_HEADERS, rule_headers.as_deref().map(bytes)),
         (REQUEST_ID, request_id.as_deref().map(bytes)),
         (IMAGE, image.map(|it| it.to_string().into())),
+        (SOURCE_TAGS, source_tags.as_deref().map(bytes)),
         (UNKNOWN_VIEWER, is_unknown_viewer.then(|| "1".into())),
         (POOL_MEMBER, pool_member.map(|mark| format!("{mark:016x}").into())),
         (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
@@ -119,6 +124,7 @@ pub(super) fn decode(question: &mut Question) {
         is_unknown_viewer: get(UNKNOWN_VIEWER).is_some(),
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
         image: text(IMAGE).and_then(Transform::parse),
+        source_tags: get(SOURCE_TAGS).cloned().map(Arc::new),
         request_id: get(REQUEST_ID).cloned().map(Arc::new),
         rule_headers: get(RULE_HEADERS).cloned().map(Arc::new),
     };

@@ -143,12 +143,14 @@ impl Question {
 
     /// The same for a connection with `protocol`; `None` if the peer could not do what it asks.
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
-        let has_flags = self.headers.metadata.image.is_some_and(|it| it != it.without_flags());
+        let metadata = &self.headers.metadata;
+        let needs_image_urls = metadata.source_tags.is_some()
+            || metadata.image.is_some_and(|it| it != it.without_flags());
         match self.mode {
-            // An older node would take it for a request for the original.
-            _ if has_flags && protocol < model::protocol::IMAGE_URLS_PROTOCOL => None,
+            // An older node would drop the tags, or take a size with flags for the original.
+            _ if needs_image_urls && protocol < model::protocol::IMAGE_URLS_PROTOCOL => None,
             _ if protocol >= STALE_SINCE => Some(self.encode()),
-            _ if self.headers.metadata.image.is_some() => None,
+            _ if metadata.image.is_some() => None,
             _ if protocol >= REWRITES_SINCE => {
                 Some(self.encode_as(self.mode, &self.rewritten_from, AcceptStale::Never))
             }

@@ -28,6 +28,9 @@ pub struct RequestMetadata {
     pub rule_headers: Option<Arc<HeaderValue>>,
     /// Set if it wants another size or format of the image at its URL.
     pub image: Option<Transform>,
+    /// Set if an edge asks the origin's optimizer for an image. The response gets these tags of its
+    /// source, which are separated by spaces, and is stored apart from responses that lack them.
+    pub source_tags: Option<Arc<HeaderValue>>,
     /// The id that its edge has given it, which the origin gets.
     pub request_id: Option<Arc<HeaderValue>>,
 }
