@@ -1,8 +1,9 @@
 //! Links: a path that a document points to is there, and so is a rule that a comment cites.
 //!
 //! Only relative links are followed; the network is never asked. Code, fenced or inline, is not a
-//! link. What a link says after `#` is not checked.
+//! link. What a link to a document says after `#` must be one of its headings.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::report::Report;
@@ -17,12 +18,23 @@ const PROTOCOL: &str = "docs/internals/purge-protocol.md";
 /// The navigation of the manual's site, which leaves out every page that is not listed there.
 const NAVIGATION: &str = "docs/SUMMARY.md";
 
+/// The anchors of each document, by its path.
+type Anchors<'a> = BTreeMap<&'a str, BTreeSet<String>>;
+
 #[test]
 fn every_link_leads_somewhere() {
     let mut report = Report::default();
     for file in documents() {
         dead_links(file, |path| tree::root().join(path).exists(), &mut report);
     }
+    report.finish();
+}
+
+#[test]
+fn every_anchor_names_a_heading() {
+    let mut report = Report::default();
+    let anchors: Anchors = documents().map(|file| (file.path.as_str(), anchors(file))).collect();
+    documents().for_each(|file| dead_anchors(file, &anchors, &mut report));
     report.finish();
 }
 
@@ -95,22 +107,68 @@ fn dead_links(file: &File, exists: impl Fn(&Path) -> bool, report: &mut Report) 
     }
 }
 
+fn dead_anchors(file: &File, anchors: &Anchors<'_>, report: &mut Report) {
+    for (number, line) in prose(&file.text) {
+        for target in targets(&line) {
+            let Some((path, anchor)) = target.split_once('#') else { continue };
+            let document = anchors.get(resolve(&file.path, path).as_str());
+            if document.is_some_and(|known| !known.contains(anchor)) {
+                report.add(&file.path, number, format!("`{target}` names no heading"));
+            }
+        }
+    }
+}
+
+/// Where a `link` in the document at `path` leads, from the root.
+fn resolve(path: &str, link: &str) -> String {
+    let mut segments: Vec<&str> = path.split('/').collect();
+    if !link.is_empty() {
+        segments.pop();
+    }
+    for segment in link.split_terminator('/') {
+        match segment {
+            "" => segments.clear(),
+            ".." => drop(segments.pop()),
+            _ => segments.push(segment),
+        }
+    }
+    segments.join("/")
+}
+
+/// The anchors that GitHub and mdBook give the headings of `file`.
+fn anchors(file: &File) -> BTreeSet<String> {
+    let mut anchors = BTreeSet::new();
+    for (_, line) in outside_fences(&file.text).filter(|(_, line)| line.starts_with('#')) {
+        let mut anchor = line.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        anchor.retain(|letter| letter.is_alphanumeric() || "-_".contains(letter));
+        let mut free = anchor.clone();
+        for repeat in 1.. {
+            if anchors.insert(free) {
+                break;
+            }
+            free = format!("{anchor}-{repeat}");
+        }
+    }
+    anchors
+}
+
 /// Whether a target is not a path: an address with a scheme, or a place in the same document.
 fn is_elsewhere(target: &str) -> bool {
     target.starts_with('#') || target.contains("://") || target.starts_with("mailto:")
 }
 
 /// The lines outside of fences, without their inline code.
-fn prose(text: &str) -> Vec<(usize, String)> {
-    let (mut lines, mut in_code) = (Vec::new(), false);
-    for (number, line) in numbered(text) {
-        if line.trim_start().starts_with("```") {
-            in_code = !in_code;
-        } else if !in_code {
-            lines.push((number, line.split('`').step_by(2).collect()));
-        }
-    }
-    lines
+fn prose(text: &str) -> impl Iterator<Item = (usize, String)> {
+    outside_fences(text).map(|(number, line)| (number, line.split('`').step_by(2).collect()))
+}
+
+fn outside_fences(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let mut in_code = false;
+    numbered(text).filter(move |(_, line)| {
+        let is_fence = line.trim_start().starts_with("```");
+        in_code ^= is_fence;
+        !is_fence && !in_code
+    })
 }
 
 fn targets(line: &str) -> Vec<&str> {
@@ -138,6 +196,21 @@ fn a_link_to_nowhere_is_found() {
     let mut report = Report::default();
     dead_links(&file, |path| there.iter().any(|known| Path::new(known) == path), &mut report);
     report.expect(&["1: `gone.md#x", "6: `gone.md`", "7: `gone.png`"]);
+}
+
+#[test]
+fn a_link_to_a_lost_heading_is_found() {
+    let file = |path: &str, text: &str| File { path: path.to_owned(), text: text.to_owned() };
+    let readme =
+        file("README.md", "# The `x_y` key, 0.5\n## Twice\n## Twice\n```sh\n# code\n```\n");
+    let text = "# Here\n[a](#here) [b](../README.md#the-x_y-key-05) [c](/README.md#twice-1)\n\
+        [d](#gone)\n\
+        [e](../README.md#code) [f](https://a.b/README.md#c)\n";
+    let page = file("docs/a.md", text);
+    let known = Anchors::from([&readme, &page].map(|it| (it.path.as_str(), anchors(it))));
+    let mut report = Report::default();
+    dead_anchors(&page, &known, &mut report);
+    report.expect(&["3: `#gone`", "4: `../README.md#code`"]);
 }
 
 #[test]
