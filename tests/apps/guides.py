@@ -50,7 +50,8 @@ PREPARED = {
     "deploys.md": "echo 'versioned_files = true' >> site.toml; shoal apply site.toml",
     "purging.md": "echo 'versioned_files = true' >> site.toml; shoal apply site.toml",
     "policies.md": """printf '[[cache_policy]]\\nname = "pages"' > a.toml; shoal apply a.toml""",
-    "rules.md": """echo 'rules = [{ rate_limit = { requests = 10, per = "1m" } }]' >> site.toml
+    "rules.md": """echo '[[site.rules]]' >> site.toml
+        echo 'rate_limit = { requests = 10, per = "1m" }' >> site.toml
         shoal apply site.toml""",
     "safe-changes.md": """echo 'default_cache_behavior.compress = true' >> site.toml
         while curl https://shop.example/; do sleep 0.2; done &> /dev/null &""",
