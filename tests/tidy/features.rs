@@ -46,7 +46,7 @@ fn one_crate_and_all_tests_use_the_same_features() {
 /// Each package with its version and features.
 fn libraries(selection: &[&str]) -> BTreeSet<String> {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["tree", "--offline", "--prefix=none", "--format={p} {f}"]).args(selection);
+    cargo.args(["tree", "--locked", "--prefix=none", "--format={p} {f}"]).args(selection);
     let output = cargo.current_dir(tree::root()).output().expect("cargo has built this test");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let listed = String::from_utf8_lossy(&output.stdout);
