@@ -95,7 +95,7 @@ where
         roots: Some(roots.to_owned()),
         ..stage.origin.clone()
     };
-    stage
+    with_long_timeouts(stage)
 }
 
 async fn answer(_: usize, mut stream: TlsStream<TcpStream>) {
