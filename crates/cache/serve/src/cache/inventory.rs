@@ -106,12 +106,8 @@ impl Iterator for Search {
     }
 }
 
-/// Whether a purge covers `entry`, so that it may never be served again.
-pub fn is_purged(world: &World, entry: &Entry) -> bool {
-    is_purged_in(&world.ledger.state(), entry)
-}
-
-fn is_purged_in(state: &State, entry: &Entry) -> bool {
+/// Whether a purge in `state` covers `entry`, so that it may never be served again.
+pub fn is_purged(state: &State, entry: &Entry) -> bool {
     entry.copy().is_some_and(|copy| {
         let Object { attributes, tags, head, .. } = &copy.object;
         let mut urls = entry.other_urls().iter().chain([attributes]);
@@ -130,15 +126,14 @@ pub struct Swept {
     pub bytes: u64,
 }
 
-/// Deletes purged copies on the page of keys after `after`, so that their memory is free before
-/// anybody requests them again.
-pub fn sweep(world: &World, after: Option<CacheKey>) -> Swept {
+/// Deletes the copies that `state` has purged on the page of keys after `after`, so that their memory is
+/// free before anybody requests them again.
+pub fn sweep(world: &World, state: &State, after: Option<CacheKey>) -> Swept {
     let page = world.store.page(after, PAGE);
     let next = page.last().map(|(key, _)| *key).filter(|_| page.len() == PAGE);
     let mut swept = Swept { next, copies: 0, bytes: 0 };
-    let state = world.ledger.state();
     for (key, entry) in &page {
-        if is_purged_in(&state, entry) {
+        if is_purged(state, entry) {
             world.store.drop_if(key, entry);
             swept.copies += u64::from(entry.is_object());
             swept.bytes += entry.content_bytes();

@@ -121,7 +121,8 @@ fn delta_is_listed_and_deleted_with_either_file() {
         lab.catch_up_all();
         for node in ["e1", "s1"] {
             assert_eq!(stored_deltas(&lab, node, path), 1, "{node} {path}");
-            serve::sweep(lab.world(node), None);
+            let world = lab.world(node);
+            serve::sweep(world, &world.ledger.state(), None);
             assert_eq!(stored_deltas(&lab, node, path), 0, "{node} {path}");
         }
     }

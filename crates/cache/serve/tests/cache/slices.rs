@@ -307,7 +307,8 @@ fn a_large_object_counts_once_in_the_plan_of_a_purge() {
     ask(&lab, "n1", "").body();
     assert_eq!(lab.count("n1", "/big", None), (1, large.length));
     lab.purge("/big");
-    let swept = serve::sweep(lab.world("n1"), None);
+    let world = lab.world("n1");
+    let swept = serve::sweep(world, &world.ledger.state(), None);
     assert_eq!((swept.copies, swept.bytes), (1, large.length));
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use consensus::autopilot::Rules;
+use control::State;
 use edge::Edge;
 use flow::Fault;
 use follow::Follow;
@@ -185,15 +186,15 @@ async fn sweep(edge: Arc<Edge>) {
     let world = &edge.world;
     let mut swept_at = LogPosition::ZERO;
     loop {
-        tokio::time::sleep(SWEEP).await;
-        let applied = world.ledger.state().applied();
+        let state = state_to_sweep_by(world).await;
+        let applied = state.applied();
         if applied == swept_at {
             continue;
         }
         edge.rollouts.forget_ended(&world.ledger.state());
         let (mut after, mut copies, mut bytes) = (None, 0, 0);
         loop {
-            let swept = serve::sweep(world, after);
+            let swept = serve::sweep(world, &state, after);
             copies += swept.copies;
             bytes += swept.bytes;
             after = swept.next;
@@ -213,17 +214,27 @@ async fn sweep(edge: Arc<Edge>) {
 async fn sweep_disks(world: Arc<World>, store: Arc<Store>) {
     let mut swept_at = LogPosition::ZERO;
     loop {
-        tokio::time::sleep(DISK_SWEEP).await;
-        let applied = world.ledger.state().applied();
+        tokio::time::sleep(DISK_SWEEP - SWEEP).await;
+        let state = state_to_sweep_by(&world).await;
+        let applied = state.applied();
         let mut next = Some((0, 0)).filter(|_| applied != swept_at);
         while let Some(part) = next {
-            let (world, store) = (world.clone(), store.clone());
-            let sweep = move || store.sweep(part, |entry| serve::is_purged(&world, entry));
+            let state = state.clone();
+            let store = store.clone();
+            let sweep = move || store.sweep(part, |entry| serve::is_purged(&state, entry));
             next = spawn_blocking(sweep).await.unwrap_or_default();
             tokio::time::sleep(DISK_PAUSE).await;
         }
         swept_at = applied;
     }
+}
+
+/// Waits for [`SWEEP`], and returns the state from before. The receipt of a newer purge may not have
+/// counted its copies yet.
+async fn state_to_sweep_by(world: &World) -> Arc<State> {
+    let state = Arc::clone(&world.ledger.state());
+    tokio::time::sleep(SWEEP).await;
+    state
 }
 
 async fn supervise_rollouts(follow: Arc<Follow>, nodes: Arc<dyn Nodes>) {

@@ -20,7 +20,7 @@ pub(super) async fn sweep(clock: Clock, world: Arc<World>, replica: Arc<Replica>
         let applied = replica.applied();
         let mut after = None;
         while applied != swept_at {
-            after = serve::sweep(&world, after).next;
+            after = serve::sweep(&world, &world.ledger.state(), after).next;
             if after.is_none() {
                 swept_at = applied;
             }

@@ -57,7 +57,8 @@ fn forget(node: &Sources, urls: &Urls) -> (Vec<Urls>, bool) {
     let is_target =
         |url: &Attributes| targets.contains(&(Some(url.host.clone()), url.path.to_string()));
     serve::delete_if(&node.world, |entry| {
-        serve::is_purged(&node.world, entry) || entry.attributes().is_some_and(is_target)
+        serve::is_purged(&node.world.ledger.state(), entry)
+            || entry.attributes().is_some_and(is_target)
     });
     targets.extend((!urls.is_prefix).then(|| (urls.host.clone(), urls.path.clone())));
     let targets = targets.into_iter().map(|(host, path)| Urls { host, path, is_prefix: false });
