@@ -12,7 +12,7 @@ use futures_util::future::Either;
 use http::header::CONTENT_TYPE;
 use http::{Method, StatusCode};
 use model::image::{Format, ImageFailure, Transform};
-use ports::{Account, Entry};
+use ports::Account;
 use wire::exchange::Failure;
 
 use crate::buffer::reader::discard;
@@ -60,18 +60,27 @@ pub async fn fetch(
     detail: Option<&'static str>,
     account: &mut Account,
 ) -> Result<Response, CacheError> {
-    let exact = || original.clone().with_image(Some(transform));
-    let mut request = negotiated_webp(world, original, transform).await.unwrap_or_else(exact);
+    if transform.demands_format {
+        // 0.5 has stored the result under the key of the one that `Accept` chooses.
+        let negotiated = Transform { demands_format: false, ..transform };
+        let request = original.clone().with_image(Some(negotiated));
+        if let Some(found) = fresh_copy(world, &request, account).await
+            && is_webp(&found)
+        {
+            return Ok(respond(world, &request, found, detail, account));
+        }
+    }
+    let request = original.clone().with_image(Some(transform));
     let marks = &world.fills.marks.missing_images;
     let mark = (request.key, world.ledger.state().applied());
     if let Some(failure) = marks.get(mark, world.host.now()) {
         return Err(CacheError::Failed(Failure::Image(failure)));
     }
-    if transform.is_optional() && stored_copy(world, &request).await.is_none() {
+    if transform.is_optional() && !has_copy(world, &request).await {
         return Err(CacheError::Failed(Failure::Image(ImageFailure::Unchanged)));
     }
     let found = obtain(world, &request, account).boxed();
-    let mut found = match transform.is_optional() {
+    let found = match transform.is_optional() {
         false => found.await,
         true => match within(&*world.host, OPTIONAL_TIMEOUT, found).await {
             Either::Left(found) => found,
@@ -81,34 +90,18 @@ pub async fn fetch(
     if let Err(CacheError::Failed(Failure::Image(failure))) = found {
         marks.set(mark, failure, world.host.now(), RETRY_AFTER);
     }
-    // The original of a negotiated copy may have changed.
-    if found.as_ref().is_ok_and(|it| !has_format(it, transform)) {
-        request = exact();
-        found = obtain(world, &request, account).boxed().await;
-    }
     Ok(respond(world, &request, found?, detail, account))
 }
 
-/// For a URL that demands WebP, the request for the copy that `Accept` has got, if this node has that as
-/// WebP. 0.5 has stored the results of both under that key.
-async fn negotiated_webp(
+/// The copy in memory or on a disk, if it can be served as it is.
+pub async fn fresh_copy(
     world: &World,
-    original: &CacheRequest,
-    transform: Transform,
-) -> Option<CacheRequest> {
-    let negotiated =
-        transform.demands_format.then_some(Transform { demands_format: false, ..transform })?;
-    let request = original.clone().with_image(Some(negotiated));
-    let entry = stored_copy(world, &request).await?;
-    let media_type = entry.copy()?.object.head.headers.get(&CONTENT_TYPE)?;
-    (media_type == Format::Webp.media_type().as_bytes()).then_some(request)
-}
-
-fn has_format(found: &Representation, transform: Transform) -> bool {
-    let headers = &found.head().headers;
-    !transform.demands_format
-        || original_bytes(headers).is_none()
-        || headers.get(CONTENT_TYPE).is_none_or(|it| it == Format::Webp.media_type())
+    request: &CacheRequest,
+    account: &mut Account,
+) -> Option<Representation> {
+    has_copy(world, request).await.then_some(())?;
+    let Probe::Hit(found) = obtain::probe(world, request, account) else { return None };
+    Some(found)
 }
 
 /// Resizes a `response` of the pass path for its viewer alone. After a failure, it is as it was.
@@ -170,14 +163,18 @@ pub fn prefetch(
     world.host.spawn(task.boxed());
 }
 
-/// The copy in memory or on a disk, unless it is purged.
-async fn stored_copy(world: &World, request: &CacheRequest) -> Option<Arc<Entry>> {
+/// Whether memory or a disk has a copy that is not purged.
+async fn has_copy(world: &World, request: &CacheRequest) -> bool {
     for _ in 0..obtain::LOADS_MAX {
         let found = lookup::find(world, request);
-        let Some(load) = found.load(world) else { return found.copy };
+        let Some(load) = found.load(world) else { return found.copy.is_some() };
         load.await;
     }
-    None
+    false
+}
+
+fn is_webp(found: &Representation) -> bool {
+    found.head().headers.get(CONTENT_TYPE).is_some_and(|it| it == Format::Webp.media_type())
 }
 
 fn respond(

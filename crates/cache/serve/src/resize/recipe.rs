@@ -75,7 +75,7 @@ impl Job {
         let pieces = download.pieces.clone();
         response.body = download.into_body();
         let work = work?;
-        let text = Transform { has_nextjs_lifetime: false, ..transform }.to_string();
+        let text = transform.without_flags().to_string();
         let key = key(request, &hash, &text);
         Ok(Job { key, bytes, hash, transform, original: Encoded { pieces, coding }, work })
     }

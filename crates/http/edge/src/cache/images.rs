@@ -12,8 +12,7 @@ use ports::Account;
 use ports::resolved::Resolved;
 use serve::failure::CacheError;
 use serve::respond::passed;
-use serve::viewer::{self, Probe};
-use serve::{CacheRequest, Response, World, image, pass};
+use serve::{CacheRequest, Response, World, image, pass, viewer};
 use wire::exchange::Failure;
 
 use crate::decision::{Handler, ImageLookup};
@@ -30,7 +29,7 @@ pub(super) async fn fetch(
     let may_share = wanted.transform.has_nextjs_lifetime && image::is_anonymous(original);
     let optimizer = optimizer_request(original, wanted, may_share);
     if let Some(request) = optimizer.as_ref().filter(|_| may_share)
-        && let Probe::Hit(found) = viewer::probe(world, request, account)
+        && let Some(found) = image::fresh_copy(world, request, account).await
         && is_image(found.head())
     {
         *handler = Handler::ImageOptimizer;

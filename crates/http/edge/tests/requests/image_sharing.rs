@@ -132,6 +132,18 @@ fn demand_for_webp_fetches_an_unshared_original_once() {
 }
 
 #[test]
+fn demand_for_webp_has_the_etag_of_the_negotiated_result_and_ignores_a_stale_one() {
+    let lab = lab("cache-control:max-age=0|etag:\"1\"", "one");
+    let etags = ["/a.jpg?w=64&fm=webp", SMALL].map(|target| get(&lab, target, "").header("etag"));
+    assert_eq!(etags[0], etags[1]);
+
+    lab.origin.otherwise(|_| Reply::new(&format!("{JPEG}|cache-control:private"), "smaller"));
+    let before = lab.origin.count();
+    assert!(get(&lab, "/a.jpg?w=64&fm=webp", "").body().starts_with("RIFF"));
+    assert_eq!(lab.origin.count(), before + 1);
+}
+
+#[test]
 fn cache_status_names_what_is_done_in_place_of_a_value() {
     let lab = lab("cache-control:max-age=60", "one");
     for _ in 0..2 {
