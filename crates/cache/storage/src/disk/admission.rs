@@ -4,7 +4,7 @@
 //! news it pays at the first request, for a large archive only at the third, and for a crawl never.
 //! So the disk watches three groups of keys: those that were requested once, twice, and those that
 //! it has evicted. A group is admitted while its keys return more often than the evicted ones.
-//! Only a request that memory cannot serve is a return: no write would have saved the others.
+//! A repeat right after the first request is no return: memory serves it, and it says nothing of later ones.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -17,9 +17,11 @@ const GROUP_SHARE: usize = 8;
 const GROUP_KEYS_MIN: usize = 128;
 /// Of a larger group, only a sample is watched.
 const GROUP_KEYS_MAX: usize = 1024;
+/// A hit in memory is a repeat while its key is among the newest of a group, divided by this.
+const REPEAT_SHARE: usize = 16;
 /// Watched keys that may be admitted at their first request, for each one that has returned. So a
 /// crawl stops being written soon, even if no viewer asks for what it evicts.
-const CREDIT_PER_RETURN: u32 = 32;
+const CREDIT_PER_RETURN: u32 = 16;
 const CREDIT_MAX: u32 = 128;
 /// The history has at least this many keys for each object, since most of those are in it too.
 const HISTORY_FACTOR: usize = 2;
@@ -85,13 +87,11 @@ impl Admission {
         }
     }
 
-    /// Takes a key out of its group, since memory has served it.
+    /// Notes a request that memory has served. Unless it is a repeat, it is a return too: a large memory
+    /// holds a whole group, and the disk would otherwise never learn that new keys return.
     pub(super) fn note_memory_hit(&mut self, print: u64) {
-        if self.is_watched(print) {
-            for group in [&mut self.requested_once, &mut self.requested_twice, &mut self.evicted] {
-                group.waiting.remove(&print);
-            }
-        }
+        self.requested_once.forget_if_new(print, self.group_keys / REPEAT_SHARE);
+        self.note_return(print);
     }
 
     /// The next request for this key counts as its second.
@@ -134,6 +134,15 @@ impl Group {
         self.order.push_back(print);
         for oldest in self.order.drain(..self.order.len().saturating_sub(keys_max)) {
             self.waiting.remove(&oldest);
+        }
+    }
+
+    /// Stops waiting for a key that is among the `newest`.
+    fn forget_if_new(&mut self, print: u64, newest: usize) {
+        if self.waiting.contains(&print)
+            && self.order.iter().rev().take(newest).any(|it| *it == print)
+        {
+            self.waiting.remove(&print);
         }
     }
 
@@ -187,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn hits_in_memory_do_not_get_a_crawl_admitted() {
+    fn repeats_in_memory_do_not_get_a_crawl_admitted() {
         let admission = &mut Admission::default();
         let mut firsts = 0;
         for number in 0..OBJECTS {
@@ -198,6 +207,19 @@ mod tests {
             }
         }
         assert!(firsts <= 5, "{firsts}");
+    }
+
+    #[test]
+    fn later_hits_in_memory_get_first_requests_admitted() {
+        let admission = &mut Admission::default();
+        let mut firsts = 0;
+        for number in 0..OBJECTS {
+            firsts += admitted(admission, [number]);
+            if number >= 100 && number % 10 == 0 {
+                admission.note_memory_hit(print(number - 100));
+            }
+        }
+        assert!(firsts >= 3_800, "{firsts}");
     }
 
     #[test]
