@@ -1,7 +1,7 @@
 //! What a record of a request costs: the thread that answers, and all threads together, with and
 //! without an access log.
 //!
-//! Budget: 100 ns for the thread that answers. `cargo bench -p logs --bench account`
+//! `cargo bench -p telemetry --bench account`
 
 use std::io::Write;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use ports::{Account, Channel, Said, Scheme};
 use rustix::time::{ClockId, clock_gettime};
 use telemetry::{Directory, Keeper, Options};
 
-/// Requests of one round, which fit into the ring, and rounds.
+/// Requests of one round, and rounds.
 const REQUESTS: usize = 2_000;
 const ROUNDS: usize = 300;
 /// Different URLs.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use model::{Country, Host, Moment, Path, Tier};
 use ports::{Account, Countries};
-use telemetry::{History, HistoryOptions};
+use telemetry::{History, HistoryOptions, Sums};
 use wire::history::{DAY, Dimension, RETENTION, Row, Selection};
 
 const SITES: usize = 1_000;
@@ -30,12 +30,20 @@ fn main() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
     let [one, all] = ["one", "all"].map(|name| {
         History::new(
-            &HistoryOptions { directory: home.path().join(name), bytes_max: BYTES_MAX },
+            &HistoryOptions {
+                directory: home.path().join(name),
+                bytes_max: BYTES_MAX,
+                is_lowered: false,
+            },
             Arc::new(ByAddress),
         )
     });
     // The rows of one busy site, two days later, are the pattern for all.
-    one.add(&Vec::from_iter((0..50_000).map(request)));
+    for (account, ended) in (0..50_000).map(request) {
+        let mut sums = Sums::default();
+        sums.add(account, ended, false);
+        one.add(&sums);
+    }
     for days in [0, 2] {
         one.flush(Duration::from_secs(NOW + days * u64::from(DAY)), &[]);
     }

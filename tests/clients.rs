@@ -32,6 +32,7 @@ mod logs;
 mod traces;
 mod promtool;
 mod dns;
+mod dns_providers;
 mod kafka;
 mod anycast;
 

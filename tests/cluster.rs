@@ -56,6 +56,7 @@ mod quotas;
 mod roster;
 mod serving;
 mod serve_restarts;
+mod serve_directories;
 mod readme;
 mod tutorial;
 mod first_hour;

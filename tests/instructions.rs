@@ -8,7 +8,7 @@ use crate::clients::with_all;
 use crate::cluster::stage;
 
 const BENCH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/browser/instructions");
-const ROWS: [&str; 10] = [
+const ROWS: [&str; 11] = [
     "hit",
     "304",
     "private",
@@ -19,6 +19,7 @@ const ROWS: [&str; 10] = [
     "many",
     "new-private",
     "fill",
+    "from-disk",
 ];
 
 #[test]

@@ -9,5 +9,6 @@ mod offload;
 mod reference;
 mod runner;
 mod scripted_origin;
+mod service;
 mod skip;
 mod tidy;

@@ -14,6 +14,11 @@ BOUNDS = [
     ("new-private", "private", 1.5),
     ("fill", "miss", 1.15),
 ]
+# The most instructions with the profile `measure`, on x86-64. They are 0.85 of the counts of
+# release 0.5, except that of `fill`, which does not reach that.
+LIMITS = {"hit": 69_350, "many": 81_250, "from-disk": 136_600, "fill": 225_000}
+# On a slower machine, a larger share of the requests is sampled.
+LIMIT_NOISE = 0.02
 # The highest ratios to HAProxy for a build with the profile `release`.
 TARGETS = {"hit": 1.2, "304": 1.1, "private": 1.4, "post": 1.5, "http1": 0.85, "miss": 1.5}
 
@@ -36,6 +41,9 @@ def violations(ratios: dict[str, float], counts: dict[str, float]) -> list[str]:
                 f"{row} takes {ratio:.3f} times HAProxy's instructions, and its budget is "
                 f"{recorded[row]:.3f} plus {MARGIN:.0%}: if that is intended, run --record"
             )
+    for row, limit in LIMITS.items():
+        if counts.get(row, 0) > limit * (1 + LIMIT_NOISE):
+            found.append(f"{row} takes {counts[row]:,.0f} instructions, and its limit is {limit:,}")
     for row, base, bound in BOUNDS:
         if row in counts and (excess := counts[row] / counts[base] - 1) > bound:
             found.append(f"{row} takes {excess:.1%} more than {base}, and the limit is {bound:.0%}")

@@ -114,6 +114,7 @@ CDN = [
         hits(TAIL, 12_000, 4, TAIL_WEIGHTS),
     ),
     beside_nginx("video", "video segments of 2 MiB from disk", hits(SEGMENTS, 400, 1)),
+    beside_nginx("fill", "new objects of 16 KiB", new(image(16, UNIQUE), 8_000, ONE_NODE, {})),
     beside_nginx(
         "tiers",
         "new objects of 16 KiB through three tiers",

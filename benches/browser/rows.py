@@ -72,6 +72,8 @@ class Row:
     # Whether each connection has only one request.
     reconnects: bool = False
     site: Site = Site()
+    # Of Shoal's cache, when instructions are counted.
+    memory_mib: int = 512
     # Requests per second over HTTP/2. Without it, each stream sends the next one at once.
     rate: float | None = None
 
@@ -184,6 +186,16 @@ SHOAL_ROWS = [
         connections=1,
         streams=1,
         site=Site("cdn"),
+    ),
+    Row(
+        "from-disk",
+        "hits of 16 KiB from disk, in the page cache",
+        [image(16, at) for at in range(4_000)],
+        counted_requests=3_200,
+        connections=1,
+        streams=1,
+        site=Site("cdn"),
+        memory_mib=2,
     ),
     replace(
         HIT,

@@ -22,19 +22,31 @@ class Sample:
     p50_ms: float | None
     p99_ms: float | None
     resident_mib: float
+    # Of the last node's CPU time, in the threads that it has only once.
+    access_log_percent: float | None
+    cache_disk_percent: float | None
 
 
 def take(server: Server, send: Callable[[], Round]) -> Sample:
     before = server.cpu_seconds()
+    threads_before = server.thread_seconds()
     began = time.monotonic()
     done = send()
+    percent = thread_percent(threads_before, server.thread_seconds())
     return Sample(
         cpu_micros=1e6 * (server.cpu_seconds() - before) / done.requests,
         per_second=done.requests / (time.monotonic() - began),
         p50_ms=done.p50_ms,
         p99_ms=done.p99_ms,
         resident_mib=server.resident_mib(),
+        access_log_percent=percent.get("access-log"),
+        cache_disk_percent=percent.get("cache-disk"),
     )
+
+
+def thread_percent(before: dict[str, float], after: dict[str, float]) -> dict[str, float]:
+    used = {name: max(0, seconds - before.get(name, 0)) for name, seconds in after.items()}
+    return {name: 100 * seconds / sum(used.values()) for name, seconds in used.items() if seconds}
 
 
 def without_steal(measure: Callable[[], Sample]) -> Sample:

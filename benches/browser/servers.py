@@ -5,8 +5,9 @@ import re
 import secrets
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -80,6 +81,16 @@ class Server:
         """Of all threads, in the kernel too."""
         # This is how clock_getcpuclockid(3) names the clock of a process.
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.processes())
+
+    def thread_seconds(self) -> dict[str, float]:
+        """The CPU time of the last node's threads, by their names."""
+        seconds: defaultdict[str, float] = defaultdict(float)
+        for task in Path(f"/proc/{self.pids[-1]}/task").iterdir():
+            # A thread may end meanwhile.
+            with suppress(OSError):
+                name = (task / "comm").read_text().strip()
+                seconds[name] += int((task / "schedstat").read_text().split()[0]) / 1e9
+        return seconds
 
     def resident_mib(self) -> float:
         texts = "".join(Path(f"/proc/{pid}/status").read_text() for pid in self.processes())

@@ -87,8 +87,7 @@ tests:
       - series: 'shoal_origin_requests_total{distribution="shop",origin="web",class="failed"}'
         values: '0+10x60'
       - {series: 'shoal_origin_failing{distribution="shop",origin="web"}', values: '0x60'}
-      - {series: 'shoal_responses_total{tier="edge",class="2xx"}', values: '0+900x60'}
-      - {series: 'shoal_responses_total{tier="edge",class="5xx"}', values: '0+100x60'}
+      - {series: 'shoal_problem{kind="errors",distribution="shop"}', values: '1x60'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
@@ -149,8 +148,7 @@ tests:
     input_series:
       - {series: 'shoal_certificate_expiry_timestamp_seconds{instance="a"}', values: '900000x90'}
       - {series: 'shoal_certificate_expiry_timestamp_seconds{instance="b"}', values: '170000x90'}
-      - {series: 'shoal_expiry_timestamp_seconds{kind="certificate",name="soon"}', values: '900000x90'}
-      - {series: 'shoal_expiry_timestamp_seconds{kind="token",name="later"}', values: '1300000x90'}
+      - {series: 'shoal_problem{kind="expiry",id="expiry/certificate/soon"}', values: '1x90'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 80m
@@ -190,13 +188,13 @@ tests:
         exp_samples: [{labels: '{alertname="ShoalHitRatioFalls"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'shoal_expiry_timestamp_seconds{kind="token", name="ci"}', values: 86400x5}
-      - {series: 'shoal_expiry_timestamp_seconds{kind="token", name="new"}', values: 8640000x5}
+      - {series: 'shoal_problem{instance="a",kind="expiry",id="expiry/token/ci"}', values: 1x5}
+      - {series: 'shoal_problem{instance="b",kind="expiry",id="expiry/token/ci"}', values: 1x5}
     alert_rule_test:
       - eval_time: 2m
         alertname: ShoalExpiry
         exp_alerts:
-          - exp_labels: {severity: warn, kind: token, name: ci}
+          - exp_labels: {severity: warn, id: expiry/token/ci}
             exp_annotations:
-              summary: the token ci expires within two weeks
+              summary: "expiry/token/ci: it expires soon"
               description: shoal top says when, and what to do.

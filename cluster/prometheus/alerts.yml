@@ -27,14 +27,12 @@ groups:
             request in twenty
           description: "Run a node with --log-level requests to see for which URLs."
       - alert: ShoalViewersGetErrors
-        expr: >
-          sum(rate(shoal_responses_total{tier="edge",class="5xx"}[5m]))
-          / sum(rate(shoal_responses_total{tier="edge"}[5m])) > 0.05
-        for: 5m
+        expr: max by (distribution) (shoal_problem{kind="errors"})
+        for: 1m
         labels: {severity: page}
         annotations:
-          summary: "viewers get errors for more than one request in twenty"
-          description: "If no other alert says why: run an edge with --log-level requests."
+          summary: "viewers of {{ $labels.distribution }} get errors for more than one request in twenty"
+          description: "shoal top names the status, the worst path and the last change."
       - alert: ShoalSlow
         expr: >
           1 - sum(rate(shoal_time_to_head_seconds_bucket{tier="edge",le="1.0"}[5m]))
@@ -132,10 +130,10 @@ groups:
           summary: "{{ $value }} hosts have no certificate, or will soon have none"
           description: "Their viewers cannot use HTTPS then. shoal get certificates says why."
       - alert: ShoalExpiry
-        expr: min by (kind, name) (shoal_expiry_timestamp_seconds) - time() < 14 * 86400
+        expr: max by (id) (shoal_problem{kind="expiry"})
         labels: {severity: warn}
         annotations:
-          summary: "the {{ $labels.kind }} {{ $labels.name }} expires within two weeks"
+          summary: "{{ $labels.id }}: it expires soon"
           description: "shoal top says when, and what to do."
       - alert: ShoalLogBehind
         expr: shoal_log_head_index - shoal_log_applied_index > 100

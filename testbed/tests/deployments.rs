@@ -1,6 +1,6 @@
 //! The Helm chart on a real API server, and `cluster/compose.yaml`. Their containers run as local
 //! processes, and are taken through failures by the scripts in `deployments/`. Two more have origins
-//! and nodes behind a NAT.
+//! and nodes behind a NAT, and one installs the files of a release.
 
 #[path = "../../tests/skip.rs"]
 mod skip;
@@ -30,6 +30,19 @@ fn origins_behind_a_nat_and_on_loopback_serve_the_whole_mesh() {
 #[test]
 fn all_machines_are_replaced_behind_nat_and_no_request_fails() {
     run("python3", "replacement.py");
+}
+
+#[test]
+fn writes_take_a_detour_around_a_broken_path() {
+    run("python3", "detour.py");
+}
+
+#[test]
+fn releases_install_take_over_services_and_refuse_changed_files() {
+    match ["/usr/bin/dh", "/bin/systemctl"].iter().all(|it| Path::new(it).exists()) {
+        true => run("python3", "releases.py"),
+        false => skip::missing("debhelper and systemd"),
+    }
 }
 
 /// Runs a script in namespaces of its own: it has only loopback, and its processes end with it.

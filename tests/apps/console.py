@@ -93,6 +93,8 @@ def first_run(day, browser):
         ("/purge", "No purges yet"),
         ("/inspect", "Paste a URL"),
         ("/tail", "Send a request to an edge"),
+        ("/requests", "None found"),
+        ("/notifications", "Nobody is told of problems"),
     ]:
         browser.go(path, next_step)
         browser.check(f"empty{path.replace('/', '-')}")
@@ -112,7 +114,7 @@ def create_site(day, browser):
     browser.type("TOML", text)
     browser.press("Apply…")
     browser.confirm("Apply")
-    browser.sees("curl -I -H 'Host: shop.example'", "no-admin")
+    browser.sees("curl -I -H 'Host: shop.example'")
     browser.check("empty-site")
     kit.until("the site is served", lambda: all(day.get("/", at).status == 200 for at in (0, 1)))
     threading.Thread(target=day.send_traffic, daemon=True).start()
@@ -156,9 +158,7 @@ def purge(day, browser):
 
 
 def overview(day, browser):
-    browser.go(
-        "/?range=60", "Requests by cache result", "shop.example/a.css", "purge of /* in shop"
-    )
+    browser.go("/?range=60", "Requests per minute", "shop.example/a.css", "purge of /* in shop")
     chart = "document.querySelector('.plot').textContent"
     assert "purge" in browser.js(f"return {chart}")
     browser.tab_to("Status classes: chart")
@@ -214,6 +214,13 @@ def inspect_and_tail(day, browser):
     browser.press("Filter")
     browser.sees("/admin/x", "no-admin")
     assert "a.css" not in browser.text() and "status=4xx" in browser.driver.current_url
+    browser.press("Past requests")
+    browser.press("Block 127.0.0.1")
+    browser.confirm("Block")
+    browser.sees("127.0.0.1 is blocked")
+    browser.check("requests")
+    kit.until("the block", lambda: day.get("/").status == 403)
+    day.mesh.shoal("unblock", "127.0.0.1")
 
 
 def edit_and_roll_back(day, browser):
@@ -280,9 +287,14 @@ def advice(day, browser):
         return day.api("/v1/advice")["advice"]
 
     kit.until("advice", has_advice)
-    browser.go("/sites/shop", "utm_source", "healthy", "shop.example/a.css")
-    browser.until("matches", lambda: re.search(r"no-admin\s+block\s+[1-9]", browser.text()))
+    browser.go("/sites/shop?range=43200", "Shoal saved the origin", "Requests per day", "/a.css")
     browser.check("site")
+    assert browser.js("return document.body.scrollHeight") <= 2 * 800
+    browser.go("/sites/shop/health", "healthy")
+    browser.until("matches", lambda: re.search(r"no-admin\s+block\s+[1-9]", browser.text()))
+    browser.check("site-health")
+    browser.go("/sites/shop/cache", "utm_source")
+    browser.check("site-cache")
     browser.press("Apply…")
     browser.confirm("Apply")
     kit.until("the change", lambda: "utm_" in json.dumps(day.api("/v1/distributions/shop")))
@@ -296,8 +308,10 @@ def failing_origin(day, browser):
     browser.go("/")
     browser.sees("of blog fails", within=".verdict")
     browser.press("blog")
-    browser.sees("failing", day.mesh.unused)
+    browser.sees("most often with 502", "Last change", day.mesh.unused, within=".verdict")
     browser.check("site-failing")
+    browser.press("Health")
+    browser.sees("failing", day.mesh.unused)
     browser.go("/sites", "blog.example", "failing", "healthy")
     browser.check("sites")
 
@@ -315,7 +329,7 @@ def rights(day, browser):
 
     browser.sign_in(reader)
     browser.sees("This page needs a token with the right admin")
-    entries = ["Overview", "Sites", "Rollouts", "Inspect", "Live tail"]
+    entries = ["Overview", "Sites", "Rollouts", "Inspect", "Live tail", "Past requests"]
     assert browser.text("#navigation").split("\n") == entries
     for path, shown in [("/", "a.css"), ("/sites", "shop"), (HISTORY, "version 4")]:
         browser.go(path, shown)

@@ -34,6 +34,8 @@ class EveryForm:
         path = f"//li[.//strong='{name}: ']//button[.='{label}']"
         found = kit.until(path, lambda: self.browser.driver.find_elements("xpath", path))
         found[0].send_keys(Keys.ENTER)
+        if label == "Switch off…":
+            self.browser.sees(f"Switch the rule {name} off", within="dialog")
         if label.endswith("…"):
             self.browser.confirm("Apply")
 
@@ -110,6 +112,7 @@ class EveryForm:
     def step_maintenance(self, _):
         self.switch("Maintenance", True)
         self.viewer.gets(503, "/")
+        assert self.has("/", "Content-Type", "text/html")() and self.has("/", "Retry-After", "12")()
         self.switch("Maintenance", False)
         return self.gives(200, "/")
 

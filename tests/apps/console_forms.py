@@ -62,7 +62,7 @@ def add_site(browser, origin, directory, roots):
     browser.sees("gets no answer from 127.0.0.1:1", "shop.example has no address", within="dialog")
     browser.confirm("Cancel")
     browser.type("Origin", origin)
-    review(browser, "Check and review…", "site", "answers with 200", "accepts the terms", "https")
+    review(browser, "Check and review…", "site", "answers with 200", "accepts the terms", "HTTPS")
     browser.sees("shop.example valid")
 
 
@@ -79,7 +79,7 @@ def add_rules(browser, viewer):
     assert viewer.get("/a/1").getheader("Location").endswith("/b/1")
 
     values = {"Paths": "/admin/*", "User": "ann", "User's password": "correct horse"}
-    add_rule(browser, "Password", values, "basic_auth")
+    add_rule(browser, "Password", values, "Add the rule rule-1: Ask for the password of ann")
     viewer.gets(401, "/admin/")
 
     add_rule(browser, "Block", {"Addresses": "127.0.0.9"}, "127.0.0.9")
@@ -92,7 +92,7 @@ def add_rules(browser, viewer):
     add_rule(browser, "Password", values | {"User": "bob"}, "bob")
     bob = {"Authorization": f"Basic {base64.b64encode(b'bob:correct horse').decode()}"}
     viewer.gets(200, "/admin/", bob)
-    review(browser, "Remove bob…", "user", "bob")
+    review(browser, "Remove bob…", "user", "the password of ann if")
     viewer.gets(401, "/admin/", bob)
     viewer.gets(200, "/admin/", {"Authorization": f"Basic {credentials}"})
 
@@ -100,7 +100,7 @@ def add_rules(browser, viewer):
     viewer.gets(429, "/login")
     add_rule(browser, "Header", {"Header name": "X-Shop", "Value": "<b>"}, "<b>")
     kit.until("the header", lambda: viewer.get("/").getheader("X-Shop") == "<b>")
-    add_rule(browser, "Never cache", {"Paths": "/account/*"}, "bypass_cache")
+    add_rule(browser, "Never cache", {"Paths": "/account/*"}, "Never cache if the path is")
 
     review(browser, "Remove…", "removal", "127.0.0.9")
     viewer.gets(200, "/", source="127.0.0.9")
@@ -113,7 +113,7 @@ def set_ttl(browser, viewer):
     browser.sees('"soon" is not valid', within="[name=ttl] + .error")
     browser.check("form-error")
     browser.type("TTL", "1d")
-    review(browser, "Set TTL…", "ttl", "/static/*", "86400")
+    review(browser, "Set TTL…", "ttl", "Cache /static/* for 24 hours.")
     kit.until("a hit", lambda: "; hit" in viewer.get("/static/a").getheader("Cache-Status"))
 
 
@@ -139,6 +139,7 @@ def delete_site(browser):
     browser.go("/sites/shop/settings")
     browser.press("Use a certificate of your own")
     browser.press("Delete site…")
+    browser.press("As TOML")
     browser.sees("shop.example", within="dialog")
     browser.check("review-deletion")
     browser.confirm("Delete")

@@ -1,6 +1,7 @@
 """A folder and a Unix socket as the origin of a mesh, directly and through a connector."""
 
 import atexit
+import gzip
 import re
 import signal
 import socketserver
@@ -39,6 +40,15 @@ Path("dist/index.html").write_text("other")
 serves(second, "/", "other")
 assert kit.expect(second.get("/", Range="bytes=1-3"), 206).text == "the"
 kit.expect(second.get("/.env"), 404)
+assert "begins with a dot" in second.run("trace", f"http://{second.http}/.env")
+
+Path("dist/1.pbf").write_bytes(gzip.compress(b"a tile"))
+assert kit.expect(second.get("/1.pbf")).content != b"a tile"
+first.apply(
+    '[[site]]\nname = "site"\norigin = "local://site via=node-1"\n'
+    'origin_responses = [{ path_pattern = "*.pbf", content_encoding = "gzip" }]'
+)
+serves(second, "/1.pbf", "a tile")
 
 for origin in ["/etc", "./dist"]:
     first.apply(site("other", origin), succeeds=False)

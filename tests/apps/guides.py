@@ -5,6 +5,7 @@ Each guide has a new node with the site `shop`, in a network namespace without a
 
 import ast
 import hashlib
+import json
 import os
 import re
 import shlex
@@ -19,6 +20,9 @@ import serve_kit
 ROOT = Path(__file__).parents[2]
 SHOP = '[[site]]\nname = "shop"\ndomains = ["shop.example"]\norigin = "127.0.0.1:3000"\n'
 BASE = SHOP + f'purging.viewer_token_sha256 = "{hashlib.sha256(b"token").hexdigest()}"\n'
+AWS_CREDENTIALS = (
+    f"[default]\naws_access_key_id = AKIA{'A' * 16}\naws_secret_access_key = {'a' * 40}\n"
+)
 # What the guides expect their readers to have.
 FILES = {
     "site.toml": BASE,
@@ -28,8 +32,10 @@ FILES = {
     "urls.txt": "https://shop.example/a.css\n",
     "drop.txt": "192.0.2.0/24\n",
     "googlebot.json": '{"prefixes": [{"ipv4Prefix": "192.0.2.0/24"}]}',
-    ".aws/credentials": f"[default]\naws_access_key_id = AKIA{'A' * 16}\n"
-    f"aws_secret_access_key = {'a' * 40}\n",
+    ".aws/credentials": AWS_CREDENTIALS,
+    "cloudflare.token": "a" * 40,
+    "route53.credentials": AWS_CREDENTIALS,
+    "tsig.key": f'key "shoal" {{ algorithm hmac-sha256; secret "{"a" * 44}"; }};',
     ".curlrc": "insecure\nresolve = shop.example:443:127.0.0.1\n"
     'write-out = "%{stderr}status %{http_code}\\n"',
 }
@@ -57,7 +63,7 @@ PREPARED = {
         while curl https://shop.example/; do sleep 0.2; done &> /dev/null &""",
 }
 # These need other machines or do not end, so only their syntax and Shoal's flags are checked.
-NOT_RUN = re.compile(r"shoal serve|shoal tail|docker run|systemctl|nsupdate|^dig ")
+NOT_RUN = re.compile(r"shoal serve|shoal service|shoal tail|docker run|systemctl|nsupdate|^dig ")
 # Output, and the recipes that clients::proxies runs.
 NOT_CHECKED = {"http", "nginx", "caddy", "haproxy"}
 
@@ -99,9 +105,8 @@ def run_commands(script):
 
 def check_toml(text):
     if tomllib.loads(text).keys() <= {"http", "https", "dns", "routing", "anycast"}:
-        text = re.sub(r"/etc/letsencrypt/live/[^/]+/", "", text).replace(
-            "/usr/local/bin/dns-hook", "/bin/true"
-        )
+        text = re.sub(r"/etc/letsencrypt/live/[^/]+/", "", text)
+        text = re.sub(r"/usr/local/bin/dns-\w+", "/bin/true", text)
         Path("node.toml").write_text(text)
         bash(
             "shoal node --check --config node.toml --name n1 --bootstrap "
@@ -129,6 +134,8 @@ def check(language, text):
         Path("moved.csv").write_text(text)
     elif language == "python":
         ast.parse(text)
+    elif language == "json":
+        json.loads(text)
     elif language == "php":
         subprocess.run(["php", "-l"], input=f"<?php {text}", text=True, check=True)
     elif language == "hcl":

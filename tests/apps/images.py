@@ -159,7 +159,7 @@ def show(node, paths):
             browser.save_screenshot(f"{screenshots}/images.png")
         console.open(node.admin)
         console.errors()
-        console.go("/sites/site", "Images sent", "against their originals")
+        console.go("/sites/site/cache", "Images sent", "against their originals")
         console.check("images")
 
 
@@ -264,8 +264,12 @@ def check_never_larger(node):
     FILES["/coarse.jpeg"] += b"secret video"
     publish("/turned.png", code.resize((960, 480), Image.Resampling.NEAREST), exif=gps)
     publish("/turned.webp", photograph((900, 600)), quality=5, exif=gps)
-    # Browsers ignore the orientation in a WebP, so its pixels must be turned.
-    assert opened(node.get("/turned.webp?w=1920&q=95", **WEBP)).size == (600, 900)
+    # Browsers ignore the orientation in a WebP, so no size of it is turned.
+    for query, size in {"w=300": (300, 200), "w=1920&q=95": (900, 600)}.items():
+        response = node.get(f"/turned.webp?{query}", **WEBP)
+        assert len(response.content) < len(FILES["/turned.webp"]), query
+        assert b"secret" not in response.content
+        assert ImageOps.exif_transpose(opened(response)).size == size
     for path in ["/qr.png", "/screenshot.png", "/coarse.webp", "/coarse.jpeg", "/turned.png"]:
         upright = ImageOps.exif_transpose(Image.open(io.BytesIO(FILES[path])))
         for query in ["w=640", "w=1920&q=95"]:
@@ -273,6 +277,14 @@ def check_never_larger(node):
             assert len(response.content) < len(FILES[path]), (path, query)
             assert b"secret" not in response.content
             assert difference(ImageOps.exif_transpose(opened(response)), upright) < 6, (path, query)
+    publish("/card.png", code.resize((1200, 630), Image.Resampling.NEAREST))
+    publish("/stray.jpeg", photograph((900, 600)), quality=10, optimize=True)
+    FILES["/unended.jpeg"] = FILES["/stray.jpeg"][:-2]
+    FILES["/stray.jpeg"] = FILES["/stray.jpeg"].replace(b"\xff\xdb", bytes(18) + b"\xff\xdb", 1)
+    for target in ["/card.png?w=600&h=315&fit=crop", "/stray.jpeg?q=95", "/unended.jpeg?q=95"]:
+        response = node.get(target)
+        assert "Shoal-Original-Bytes" in response.headers, target
+        assert len(response.content) <= len(FILES[target.partition("?")[0]]), target
     assert opened(node.get("/qr.png?w=640&fm=jpg")).format == "JPEG"
     before = counts(node)["computed"]
     assert opened(node.get("/coarse.jpeg?w=1920&q=95&fm=webp")).format == "WEBP"
@@ -283,9 +295,9 @@ def check_never_larger(node):
 
 
 def check_nothing_lost(node):
-    def exif(text):
+    def exif(text, tag=0x8298):
         fields = Image.Exif()
-        fields[0x8298] = text
+        fields[tag] = text
         return fields
 
     notice = PngImagePlugin.PngInfo()
@@ -299,6 +311,10 @@ def check_nothing_lost(node):
         "/rights.jpeg": {"exif": exif("Example Studio")},
         "/rights.png": {"pnginfo": notice},
         "/comment.jpeg": {"comment": "(c) Example Studio"},
+        "/latin-1.jpeg": {"comment": "© Example Studio".encode("latin-1")},
+        "/description.jpeg": {"exif": exif("Copyright Example Studio", 0x010E)},
+        "/xp-comment.jpeg": {"exif": exif("© Example".encode("utf-16-le"), 0x9C9C)},
+        "/windows.jpeg": {"exif": exif("Example".encode("utf-16-le"), 0x9C9D)},
         "/rec-2020.png": {"pnginfo": primaries},
         "/gain-map.jpeg": {"xmp": b'<rdf:Description hdrgm:Version="1.0"/>'},
         "/wide.jpeg": {"icc_profile": (PROFILES / "a98.icc").read_bytes()},

@@ -140,11 +140,12 @@ def search():
     first.apply(
         '[[notification]]\nname = "a"\nurl = "http://127.0.0.1:1/"', token=token, succeeds=False
     )
-    make = "req -x509 -newkey rsa:2048 -nodes -days 9 -subj /CN=a -keyout k.pem -out c.pem -addext"
+    make = "req -x509 -newkey rsa:2048 -nodes -days 90 -subj /CN=a -keyout k.pem -out c.pem"
     subprocess.run(
         [
-            "openssl",
+            *["faketime", "-f", "-81d", "openssl"],
             *make.split(),
+            "-addext",
             "subjectAltName=DNS:shop.example",
             "-addext",
             "basicConstraints=CA:FALSE",
@@ -152,11 +153,12 @@ def search():
         check=True,
     )
     first.run("import", "certificate", "old", "--chain=c.pem", "--key=k.pem")
-    assert {"expiry/token/ci", "expiry/certificate/old"} <= {
-        it["id"] for it in second.json("top")["troubles"]
-    }
+    # The token has most of its five days left.
+    problems = [it["id"] for it in second.json("top")["troubles"]]
+    assert [it for it in problems if "expiry" in it] == ["expiry/certificate/old"]
     metrics = requests.get(f"http://{first.admin}/metrics").text
     assert 'shoal_expiry_timestamp_seconds{kind="certificate",name="old"}' in metrics
+    assert 'shoal_expiry_timestamp_seconds{kind="token",name="ci"}' in metrics
     assert 'shoal_site_responses_total{distribution="site",class="5xx"} 4' in metrics
 
     console(first, refused)
@@ -170,23 +172,31 @@ def console(node, request_id):
         "Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(Path.cwd())}
     )
     browser.open(node.admin)
-    browser.go("/?range=43200&top=agent", "=1+1", "Estimates", "certificate old expires")
+    browser.go("/?range=43200", "=1+1", "Estimated", "certificate old expires")
 
     def export(button, name):
         browser.press(button)
         kit.until(name, Path(name).exists)
         return list(csv.DictReader(Path(name).read_text("utf-8-sig").splitlines()))
 
-    assert "'=1+1" in [row["agent"] for row in export("Export ranking", "mesh-agent.csv")]
+    assert "'=1+1" in [row["agent"] for row in export("Export Bots", "mesh-agent.csv")]
     assert sum(int(row["5xx"]) for row in export("Export traffic", "mesh-traffic.csv")) == 8
+    browser.check("month")
+    browser.press("Notifications")
     browser.type("Notification name", "ops")
     browser.type("Webhook URL", f"http://{ORIGIN}/hook")
     browser.press("Add and test")
     browser.sees("has delivered a test to ops")
     assert "/hook" in [path for path, *_ in seen]
-    browser.check("month")
+    browser.check("notifications")
     browser.go(f"/tail?id={request_id}", "block if path /admin")
     browser.check("request-log")
+    browser.go("/mesh")
+    browser.press("Invite a node…")
+    browser.type("Name", "invited")
+    browser.confirm("Invite")
+    browser.sees("becomes invited", "shoal serve --join ")
+    browser.check("invitation")
     browser.driver.quit()
 
 
@@ -214,14 +224,14 @@ def notifications():
         # A busy machine may add a problem of its own.
         def news():
             return [
-                it for it in (re.sub(r" (cpu|slow\S*)/\S+", "", it) for it in messages) if " " in it
+                it for it in (re.sub(r" (cpu|slow)\S*", "", it) for it in messages) if " " in it
             ]
 
         deadline = time.monotonic() + 150
         while not news() and time.monotonic() < deadline:
             meanwhile()
             time.sleep(0.3)
-        assert news() == [message]
+        assert news() == [message], messages
         messages.clear()
 
     nodes = first, second, third = mesh(3, ORIGIN)
@@ -264,4 +274,54 @@ def notifications():
     assert len(heartbeats) > 3
 
 
-{"history": history, "search": search, "notifications": notifications}[sys.argv[1]]()
+def alarms():
+    messages = []
+
+    def receive(request):
+        messages.extend(json.loads(request.body)["data"]["problems"])
+        return 204, {}, b""
+
+    def site(name, origin=ORIGIN):
+        return f'[[site]]\nname = "{name}"\ndomains = ["{name}.example"]\norigin = "{origin}"\n'
+
+    def of_sites(problems):
+        # A busy machine may add a problem of its own.
+        return [it for it in problems if not re.match("cpu|slow", it["id"])]
+
+    def metric():
+        text = requests.get(f"http://{second.admin}/metrics").text
+        return re.findall(r'shoal_problem\{distribution="(\w+)",kind="errors"', text)
+
+    first, second = mesh(2, ORIGIN)
+    first.apply(
+        site("shop")
+        + site("busy")
+        + site("quiet", f"127.0.0.1:{kit.free_port()}")
+        + site("closed")
+        + "rules = [{ respond.status = 503 }]\n"
+        + f'[[notification]]\nname = "ops"\nurl = "http://{server(receive)}/"'
+    )
+    assert re.search(r"Last change, .*: site", second.run("top"))
+    assert second.get("/", Host="quiet.example").status_code == 502
+    deadline = time.monotonic() + 150
+    while not (of_sites(messages) and metric()) and time.monotonic() < deadline:
+        for at in range(6):
+            node = [first, second][at % 2]
+            node.get(f"/{200 if at else 500}/cart;a?SECRET={time.time()}", Host="shop.example")
+            node.get("/", Host="closed.example")
+            for _ in range(5):
+                node.get("/", Host="busy.example")
+        time.sleep(0.5)
+    [message] = of_sites(messages)
+    expected = r"viewers of shop get errors\. \d+ of \d+ requests failed, most often with 500 at "
+    expected += r"/500/cart\. Last change, \d+ \w+ ago: site shop, version 1"
+    assert re.fullmatch(expected, message["what"]), message
+    assert metric() == ["shop"]
+    for options, ids in [([], ["errors/shop"]), (["--site=busy"], []), (["--site=closed"], [])]:
+        shown = of_sites(second.json("top", "--last=1h", *options)["troubles"])
+        assert [it["id"] for it in shown] == ids
+    assert "Viewers of shop get errors" in first.run("status")
+
+
+SCENARIOS = {"history": history, "search": search, "notifications": notifications, "alarms": alarms}
+SCENARIOS[sys.argv[1]]()

@@ -4,6 +4,9 @@ use super::script::{self, Script};
 use crate::clients::with_all;
 use crate::cluster::stage;
 
+const TUTORIAL_PROGRAMS: &[&str] =
+    &["unshare", "nsenter", "ip", "script", "pebble", "curl", "openssl"];
+
 #[test]
 fn history_has_the_totals_of_the_access_logs() {
     run("month", "history", &["goaccess"]);
@@ -11,7 +14,7 @@ fn history_has_the_totals_of_the_access_logs() {
 
 #[test]
 fn failed_requests_are_found_and_shown_in_the_console() {
-    run("month", "search", &["chromium", "chromedriver", "openssl"]);
+    run("month", "search", &["chromium", "chromedriver", "openssl", "faketime"]);
 }
 
 #[test]
@@ -20,13 +23,44 @@ fn each_outage_is_one_message_and_one_recovery() {
 }
 
 #[test]
+fn only_the_site_whose_viewers_get_errors_raises_an_alarm() {
+    run("month", "alarms", &[]);
+}
+
+#[test]
 fn folder_or_socket_is_the_origin_of_its_site_alone() {
     run("folder", "visit", &[]);
 }
 
 #[test]
+fn second_folder_takes_one_command_and_its_copy_survives_a_node() {
+    run("folder_copies", "visit", &[]);
+}
+
+#[test]
+fn sites_of_generators_have_no_broken_link() {
+    let hugo = script::root().join("target/site-tools/bin/hugo");
+    run("generators", "crawl", &[&hugo.display().to_string()]);
+}
+
+#[test]
 fn tutorial_works_with_only_ipv6_and_a_new_ca_replaces_its_certificate() {
-    run("ipv6_tutorial", "visit", &["unshare", "nsenter", "ip", "pebble", "curl", "openssl"]);
+    run("ipv6_tutorial", "visit", TUTORIAL_PROGRAMS);
+}
+
+#[test]
+fn tutorial_gets_a_wildcard_certificate_and_viewers_leave_a_dead_machine() {
+    run_with_name_servers("failover");
+}
+
+#[test]
+fn dns_records_leave_out_an_address_that_is_blocked_or_drained() {
+    run_with_name_servers("addresses");
+}
+
+#[test]
+fn dns_records_of_others_are_replaced_only_with_consent_and_can_be_put_back() {
+    run_with_name_servers("takeover");
 }
 
 #[test]
@@ -50,8 +84,25 @@ fn images_switch_makes_no_kind_of_origin_worse() {
 }
 
 #[test]
+fn skopeo_pulls_with_several_tokens_and_minio_sends_each_blob_once() {
+    let minio = script::root().join("target/storage-tools/bin/minio").display().to_string();
+    run("packages", "registry", &["skopeo", "docker-registry", &minio]);
+}
+
+#[test]
+fn hugging_face_client_downloads_twice_what_the_hub_sends_once() {
+    let client = script::root().join("target/hub-tools/bin/python").display().to_string();
+    run("packages", "hub", &[&client]);
+}
+
+#[test]
 fn examples_in_the_guides_work() {
     run("guides", "visit", &["unshare", "ip", "curl", "jq", "openssl", "htpasswd", "php"]);
+}
+
+fn run_with_name_servers(scenario: &str) {
+    let programs = [TUTORIAL_PROGRAMS, &["knotd", "kdig", "unbound", "nft"]].concat();
+    run("dns_tutorial", scenario, &programs);
 }
 
 fn run(name: &'static str, scenario: &str, programs: &[&str]) {

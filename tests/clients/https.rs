@@ -93,19 +93,20 @@ impl Site {
 
 /// An edge serves the page of the shop to curl, which trusts only the certificate in `root`.
 async fn is_served(stage: &Stage, edge: &NodeName, root: &Path) -> Result<()> {
-    eventually(&format!("{edge} serves it"), async || {
-        let log = stage.mesh.node(edge).log()?;
-        let door = log.rsplit("https=").next().and_then(|rest| rest.split_whitespace().next());
-        let (to, url) = (format!("::{}", door.unwrap_or_default()), format!("https://{SHOP}/page"));
-        let trusted = root.display().to_string();
-        let words = ["-sS", "--cacert", &trusted, "--connect-to", &to, &url];
-        let output = run("curl", &words, stage.directory()).await?;
-        let text = String::from_utf8_lossy(&output.stdout);
-        let error = String::from_utf8_lossy(&output.stderr);
-        ensure!(text.starts_with("/page version"), "{text}{error}");
-        Ok(())
-    })
-    .await
+    eventually(&format!("{edge} serves it"), async || is_served_now(stage, edge, root).await).await
+}
+
+async fn is_served_now(stage: &Stage, edge: &NodeName, root: &Path) -> Result<()> {
+    let log = stage.mesh.node(edge).log()?;
+    let door = log.rsplit("https=").next().and_then(|rest| rest.split_whitespace().next());
+    let (to, url) = (format!("::{}", door.unwrap_or_default()), format!("https://{SHOP}/page"));
+    let trusted = root.display().to_string();
+    let words = ["-sS", "--cacert", &trusted, "--connect-to", &to, &url];
+    let output = run("curl", &words, stage.directory()).await?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let error = String::from_utf8_lossy(&output.stderr);
+    ensure!(text.starts_with("/page version"), "{text}{error}");
+    Ok(())
 }
 
 #[test]

@@ -148,6 +148,10 @@ fn complete_node(mut node: Table, directory: &Path) -> Table {
 fn replace_paths(table: &mut Table, directory: &Path) {
     for (key, value) in table.iter_mut() {
         match value {
+            // What a provider's `key_file` has depends on its kind.
+            Value::String(name) if ["tsig.key", "route53.credentials"].contains(&name.as_str()) => {
+                *value = path(directory, name.trim_start_matches("route53."));
+            }
             // `certificate = "auto"` is no path.
             Value::String(text) if text.contains(['/', '.']) => {
                 if let Some((_, file)) = STAND_INS.iter().find(|(name, _)| *name == key.as_str()) {
@@ -176,6 +180,7 @@ fn stand_ins() -> Result<TempDir> {
         ("public.pem", KeyPair::generate()?.public_key_pem().as_str()),
         ("secret", "0123456789abcdefghijklmnopqrstuvwxyzABCD"),
         ("url", "https://hooks.example/a"),
+        ("tsig.key", "key shoal { algorithm hmac-sha256; secret \"c2VjcmV0\"; };\n"),
         ("countries.csv", "192.0.2.0/24,CH\n"),
         ("credentials", "[default]\naws_access_key_id = ID\naws_secret_access_key = KEY\n"),
     ] {

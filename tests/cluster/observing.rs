@@ -75,6 +75,10 @@ async fn any_node_names_what_is_wrong_in_the_mesh() -> Result<()> {
     })
     .await?;
     ensure!(seen.iter().all(|one| one.url.ends_with("/fails/%3Cscript%3E")), "{seen:?}");
+    // A single failed request is no problem.
+    for (door, at) in stage.doors().into_iter().cycle().zip(0..8) {
+        get(door, &format!("/fails/%3Cscript%3E?{at}")).await?;
+    }
     let failing = is_wrong(&stage, &["the origin of demo fails (127.0.0.1:"]).await?;
     ensure!(failing.urls[0].url == "demo.example/fails/%3Cscript%3E", "{failing:?}");
     let said = shoal_at(through, &["top", "--by=errors"]).await?.well()?;

@@ -19,7 +19,7 @@ use crate::cluster::stage::{Stage, cast, command, get, name};
 use crate::cluster::wall_clock::WallClock;
 
 /// Figures are kept by the minute, and a slow minute is compared with a usual one.
-const PATIENCE: Duration = Duration::from_secs(150);
+const TIMEOUT: Duration = Duration::from_secs(150);
 /// The delay between two regions, one way.
 const FAR: Duration = Duration::from_millis(300);
 const EVERY: Duration = Duration::from_millis(100);
@@ -38,7 +38,7 @@ async fn is_named(through: SocketAddr, expect: &str) -> Result<()> {
         if matches!(wrong[..], [only] if only.starts_with(expect)) {
             return Ok(());
         }
-        ensure!(began.elapsed() < PATIENCE, "not {expect:?}, but {said}");
+        ensure!(began.elapsed() < TIMEOUT, "not {expect:?}, but {said}");
         tokio::time::sleep(EVERY * 5).await;
     }
 }

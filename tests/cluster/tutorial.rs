@@ -1,7 +1,8 @@
 //! The commands of `docs/start.md`, from top to bottom, each through `sh`.
 //!
 //! A machine is a directory with ports on loopback, pebble stands in for Let's Encrypt, and curl's
-//! `--connect-to` for the DNS. A shell block names its machine in its first line.
+//! `--connect-to` for the DNS. A shell block names its machine in its first line. The test ends before
+//! step 6, which needs name servers and is left to `apps/dns_tutorial.py`.
 
 use std::fs;
 use std::sync::{Arc, Mutex};
@@ -32,8 +33,9 @@ fn the_tutorial_leads_to_three_nodes_with_https() {
         let pebble = Pebble::start(Open::Https, &edges).await?;
         machines[0].order_from(&pebble);
         let mut reader = Reader { machines, origin, pebble, token: None, printed: String::new() };
-        for block in markdown::blocks("docs/start.md")? {
-            reader.follow(&block).await.with_context(|| block.place.clone())?;
+        let blocks = markdown::blocks("docs/start.md")?;
+        for block in blocks.iter().take_while(|block| !block.text.contains("[[dns_provider]]")) {
+            reader.follow(block).await.with_context(|| block.place.clone())?;
         }
         ensure!(reader.pebble.said("Issued certificate")? == 1, "expected one certificate");
         eventually("three nodes vote", async || {

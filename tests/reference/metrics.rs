@@ -23,7 +23,8 @@ fn metrics_are_current() -> Result<()> {
     metrics.observe_tunnels(&[ANY], &[]);
     let kinds = [ExpiryKind::Certificate, ExpiryKind::Crl, ExpiryKind::Token];
     let expiries = kinds.map(|kind| Expiry { at: 0, kind, name: ANY.into() });
-    metrics.observe_sites([(ANY.into(), Default::default())].into(), expiries.into());
+    let problems = [(ANY.into(), Some(ANY.into()))].into();
+    metrics.observe_sites([(ANY.into(), Default::default())].into(), expiries.into(), problems);
     metrics.observe_versioned(ANY, Default::default());
     metrics.observe_images(ANY, Default::default());
     let (distribution, rule) = (ANY.into(), ANY.into());

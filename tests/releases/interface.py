@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -144,7 +145,12 @@ def schema_keys(schemas: Any, schema: Any, at: str, within: tuple[str, ...]) -> 
 
 def metrics(node: Node) -> Iterator[str]:
     """Metrics with their types, and the names of their labels."""
-    page = request(node.admin, "/metrics").body.decode()
+    # A request reaches the series of its site a moment after its end. Before 0.5 there are none.
+    for _ in range(100):
+        page = request(node.admin, "/metrics").body.decode()
+        if "shoal_site_requests_total{" in page:
+            break
+        time.sleep(0.05)
     for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", page, re.MULTILINE):
         yield f"metric {name} {kind}"
     for name, labels in re.findall(r"^(\w+){(.*)}", page, re.MULTILINE):

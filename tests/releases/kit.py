@@ -250,6 +250,10 @@ class Node:
         eventually(f"{self.name} has a lease", has_lease)
         return self.ready()
 
+    def sees_all_alive(self) -> bool:
+        nodes = self.api("/v1/status")["nodes"]
+        return sum(node["alive"] for node in nodes) == len(self.mesh.nodes)
+
     def voters(self) -> int:
         nodes = self.api("/v1/status")["nodes"]
         return sum(node["alive"] and node["role"] != "follower" for node in nodes)

@@ -32,6 +32,9 @@ def start(mesh: Mesh, edge_program: str, shield_programs: list[str]) -> Node:
     edge = mesh.add("edge", f"--seed={mesh.nodes[0].peers}", tiers="edge")
     edge.start(edge_program).leased()
     eventually("all protocols are known", lambda: mesh.nodes[0].api("/v1/status")["protocol"])
+    # A node counts another as dead until it has heard of it, and then asks the origin itself.
+    for node in mesh.nodes:
+        eventually(f"{node.name} has heard of all nodes", node.sees_all_alive)
     mesh.nodes[0].apply(versioned_site(mesh))
     eventually("the edge has the site", lambda: edge.get("/").status == 200)
     return edge

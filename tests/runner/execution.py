@@ -96,6 +96,8 @@ class Run:
             "CARGO_MANIFEST_DIR": str(program.manifest.parent),
             "CARGO_MANIFEST_PATH": str(program.manifest),
             "RUST_TEST_THREADS": str(program.threads),
+            # `shoal serve` lists the user's nodes there.
+            "XDG_STATE_HOME": str(directory / "state"),
         }
         nice = ["nice", "-n", "19"] if program.is_cpu_bound else []
         with self.out.open("w") as out, self.err.open("w") as err:

@@ -46,7 +46,7 @@ const PURE: &[&str] = &[
 
 /// Libraries that only the named crates may use.
 const CONFINED: &[(&str, &[&str])] = &[
-    ("aws-lc-rs", &["gateway", "http-core", "keys", "origins"]),
+    ("aws-lc-rs", &["dns-providers", "gateway", "http-core", "keys", "origins"]),
     ("axum", &["admin"]),
     ("bincode", &["wire"]),
     ("bollard", &["testbed"]),
@@ -58,7 +58,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("flate2", &["encoding", "telemetry"]),
     ("h2", &["gateway", "origins"]),
     ("hashring", &["placement"]),
-    ("hickory-proto", &["dns"]),
+    ("hickory-proto", &["dns", "dns-providers"]),
     ("hickory-resolver", &["origins"]),
     ("hyper", &["folder", "http-client", "local", "testbed"]),
     ("idna", &["model"]),

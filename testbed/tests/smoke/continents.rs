@@ -68,16 +68,28 @@ fn tutorial_gives_three_regions_fenced_purges_and_no_detours() {
 
 #[test]
 fn wordpress_is_served_and_purged_at_each_node() {
+    match Path::new("/usr/share/wordpress").exists() {
+        true => run_script("wordpress_continents.py"),
+        false => skip::missing("WordPress"),
+    }
+}
+
+#[test]
+fn relayed_writes_survive_an_outage_and_a_restart() {
+    run_script("relay_continents.py");
+}
+
+fn run_script(name: &str) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let python = root.join("target/app-tools/bin/python");
-    if !python.exists() || !Path::new("/usr/share/wordpress").exists() {
-        return skip::missing("WordPress and target/app-tools");
+    if !python.exists() {
+        return skip::missing("target/app-tools");
     }
     on_three_continents(|testbed| {
         // In a PID namespace, the database and the web server end with the script.
         let mut command = Command::new("unshare");
         command.args(["--pid", "--mount-proc", "--kill-child"]).arg(python).arg("-B");
-        command.arg(root.join("tests/apps/wordpress_continents.py"));
+        command.arg(root.join("tests/apps").join(name));
         command.arg(env!("CARGO_BIN_EXE_testbed")).arg(testbed.state());
         command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
         let output = command.current_dir(&testbed.directory).output().expect("unshare runs");

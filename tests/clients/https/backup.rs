@@ -48,6 +48,10 @@ addresses = ["192.0.2.0/24"]
 [[notification]]
 name = "ops"
 url = "http://127.0.0.1:1/"
+[[dns_provider]]
+name = "main"
+kind = "program"
+name_servers = ["127.0.0.1:1"]
 [[redirect_list]]
 name = "moved"
 redirects = [{ from = "/old", to = "/new" }]

@@ -94,7 +94,7 @@ fn a_new_edge_is_ready_only_once_it_has_the_certificates() {
         eventually("the DNS does not name it", async || is_routed(false).await).await?;
         stage.mesh.node(&holder).resume()?;
         stage.mesh.ready(&new).await?;
-        ensure!(stage.mesh.node(&new).log()?.contains("certificate served"), "ready too early");
+        is_served_now(&stage, &new, &files.path().join("shop.pem")).await?;
         stage.kill(&holder).await?;
         eventually("the DNS names it", async || is_routed(true).await).await?;
 

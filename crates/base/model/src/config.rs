@@ -3,6 +3,7 @@
 
 pub mod real_time_log;
 pub mod notification;
+pub mod dns_provider;
 pub mod definitions;
 pub mod address_set;
 pub mod redirect_list;

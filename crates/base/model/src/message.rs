@@ -3,5 +3,6 @@
 pub mod url;
 pub mod field;
 pub mod image;
+pub mod redirect;
 pub mod fields;
 pub mod media_type;

@@ -4,3 +4,4 @@ pub mod traffic;
 pub mod evidence;
 pub mod rehearsal;
 pub mod explanation;
+pub mod dns;

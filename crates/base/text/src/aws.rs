@@ -96,22 +96,27 @@ fn load(path: &Path, profile: &str) -> Loaded {
     let unusable = |cause: String| CredentialsError::File(format!("{}: {cause}", path.display()));
     let content = crate::read(path, FILE_BYTES_MAX);
     let content = content.map_err(|error| CredentialsError::File(error.to_string()))?;
+    parse(content, profile).map(Arc::new).map_err(unusable)
+}
+
+/// The key of `profile` in the `content` of a shared credentials file. No error quotes the file.
+pub fn parse(content: String, profile: &str) -> Result<AccessKey, String> {
     let mut ini = Ini::new_cs();
-    let mut profiles = ini.read(content).map_err(unusable)?;
+    let mut profiles = ini.read(content)?;
     // AWS's `config` file has the word before the name.
     let names = [profile.to_owned(), format!("profile {profile}")];
     let found = names.iter().find_map(|name| profiles.remove(name));
-    let values = found.ok_or_else(|| unusable(format!("no profile [{profile}]")))?;
+    let values = found.ok_or_else(|| format!("no profile [{profile}]"))?;
     let optional = |key: &str| {
         let (_, value) = values.iter().find(|(name, _)| name.eq_ignore_ascii_case(key))?;
         value.clone().filter(|value| !value.is_empty())
     };
-    let required = |key| optional(key).ok_or_else(|| unusable(format!("no {key} in [{profile}]")));
-    Ok(Arc::new(AccessKey {
+    let required = |key| optional(key).ok_or_else(|| format!("no {key} in [{profile}]"));
+    Ok(AccessKey {
         id: required("aws_access_key_id")?,
         secret: required("aws_secret_access_key")?,
         session_token: optional("aws_session_token"),
-    }))
+    })
 }
 
 #[cfg(test)]

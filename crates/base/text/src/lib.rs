@@ -8,6 +8,7 @@ pub mod aws;
 mod decode;
 mod error;
 pub mod pem;
+pub mod redirects;
 mod syntax;
 
 use std::fs::File;

@@ -6,6 +6,7 @@
 
 mod scope;
 mod change;
+mod switch;
 mod trace;
 mod shelf;
 mod replay;
@@ -24,6 +25,7 @@ pub use forecast::{Forecast, foretell};
 pub use purges::{Purge, Repetition, repetitions};
 pub use scope::Scope;
 pub use search::{Advice, Gain, Report, advise};
+pub use switch::Switch;
 
 #[cfg(test)]
 mod tests;

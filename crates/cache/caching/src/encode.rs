@@ -125,7 +125,7 @@ pub fn encodable(
     if length.is_some_and(|bytes| !WORTH_IT.contains(&bytes)) {
         return Err(Unencodable::Length);
     }
-    if !is_text(headers) {
+    if !field::only(headers, &CONTENT_TYPE).is_some_and(|it| is_text(it.as_bytes())) {
         return Err(Unencodable::Type);
     }
     Ok(())
@@ -176,13 +176,14 @@ const TEXTS: [&str; 37] = [
 /// Types with these endings are text, whatever they are called (RFC 6839).
 const TEXT_SUFFIXES: [&str; 2] = ["+json", "+xml"];
 
-fn is_text(headers: &HeaderMap) -> bool {
-    let Some(value) = field::only(headers, &CONTENT_TYPE) else { return false };
-    let essence = value.as_bytes().split(|byte| *byte == b';').next().unwrap_or_default();
+/// Whether content of this type may be encoded.
+pub fn is_text(content_type: &[u8]) -> bool {
+    let essence = content_type.split(|byte| *byte == b';').next().unwrap_or_default();
     let essence = essence.trim_ascii();
     let suffix =
         essence.iter().rposition(|byte| *byte == b'+').map_or(&b""[..], |at| &essence[at..]);
-    TEXTS.iter().any(|text| essence.eq_ignore_ascii_case(text.as_bytes()))
+    let is_media = essence.starts_with(b"image/") || essence.starts_with(b"video/");
+    !is_media && TEXTS.iter().any(|text| essence.eq_ignore_ascii_case(text.as_bytes()))
         || TEXT_SUFFIXES.iter().any(|text| suffix.eq_ignore_ascii_case(text.as_bytes()))
 }
 

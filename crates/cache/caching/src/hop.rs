@@ -107,6 +107,14 @@ mod tests {
     use super::*;
     use crate::testing::fields;
 
+    /// Hits look for them among the others alone.
+    #[test]
+    fn none_is_a_common_name_of_stored_fields() {
+        let lines = HOP_BY_HOP.names().iter().map(|name| (name.clone(), HeaderValue::from(1)));
+        let packed = model::Fields::pack(&lines.collect());
+        assert_eq!(Vec::from_iter(packed.uncommon_names()), HOP_BY_HOP.names());
+    }
+
     #[test]
     fn hop_by_hop_fields_are_removed() {
         // RFC 9110 §7.6.1.

@@ -10,6 +10,7 @@ pub mod directive;
 pub mod storable;
 mod unstorable;
 pub mod freshness;
+mod endless;
 pub mod plan;
 pub mod variant;
 pub mod slot;
@@ -27,6 +28,7 @@ mod downstream;
 pub mod status;
 pub mod hop;
 pub mod kept;
+pub mod redirect;
 
 mod etag;
 mod field;
@@ -40,8 +42,9 @@ pub use downstream::{
 };
 pub use encode::{
     Coding, Encoding, Unencodable, encodable, encode_fields, encode_fields_as, encoded_key,
-    encoding, forbids_transform, negotiate,
+    encoding, forbids_transform, is_text, negotiate,
 };
+pub use endless::{ENDLESS_AFTER, may_be_endless};
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{
     Rules, ensure_date, initial_age, may_be_unfinished, said_age, states_lifetime,

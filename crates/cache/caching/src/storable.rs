@@ -17,7 +17,7 @@ use crate::freshness::{self, Rules};
 use crate::revalidate::Validators;
 use crate::unstorable::Unstorable;
 use crate::variant::{Vary, selectors, vary};
-use crate::{invalidate, tags};
+use crate::{endless, invalidate, tags};
 
 /// How a stored response may be served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -234,6 +234,9 @@ fn judge(
     }
     if !terms.serves_unvalidated() && Validators::of(response).is_none() {
         return Err(Unstorable::NeverFresh);
+    }
+    if !reuse_asked && endless::is_endless(response) {
+        return Err(Unstorable::Endless);
     }
     Ok(terms)
 }

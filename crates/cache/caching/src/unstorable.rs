@@ -32,11 +32,13 @@ pub enum Unstorable {
     NeverFresh,
     /// It says that a versioned file is missing, and would take the place of that.
     MissingFile,
+    /// It is a stream, to which the origin has given no lifetime.
+    Endless,
 }
 
 impl Unstorable {
     /// All of them.
-    pub const ALL: [Unstorable; 14] = [
+    pub const ALL: [Unstorable; 15] = [
         Unstorable::Method,
         Unstorable::Disabled,
         Unstorable::Partial,
@@ -51,6 +53,7 @@ impl Unstorable {
         Unstorable::Tags,
         Unstorable::NeverFresh,
         Unstorable::MissingFile,
+        Unstorable::Endless,
     ];
 
     /// The reason for `detail` in `Cache-Status`, logs and metrics.
@@ -70,6 +73,7 @@ impl Unstorable {
             Unstorable::Tags => "tags",
             Unstorable::NeverFresh => "never-fresh",
             Unstorable::MissingFile => "missing-file",
+            Unstorable::Endless => "endless",
         }
     }
 }

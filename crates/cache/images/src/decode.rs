@@ -178,7 +178,8 @@ fn webp_header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure
     let size = checked(decoder.dimensions().into())?;
     Ok(Header {
         format: Format::Webp,
-        geometry: Geometry::new(size, decoder.exif_metadata().ok().flatten().as_deref(), transform),
+        // Chromium and Firefox ignore the orientation in a WebP, and a result looks like its original.
+        geometry: Geometry::new(size, None, transform),
         profile: decoder.icc_profile().ok().flatten().as_deref().and_then(profile),
         has_alpha: decoder.has_alpha(),
         decoder_bytes: 4 * count(size),

@@ -42,8 +42,9 @@ impl Geometry {
         (self.crop[0] / self.target[0]).min(self.crop[1] / self.target[1])
     }
 
+    /// Whether it cuts off more than the rounding of a requested aspect ratio can.
     pub(crate) fn is_cropped(&self) -> bool {
-        self.crop != self.stored
+        [0, 1].into_iter().any(|side| self.crop[side] < self.stored[side] - self.stored[side] / 25)
     }
 
     /// The decoder has divided the sides of `pixels` by `divisor`.

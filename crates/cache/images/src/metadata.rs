@@ -1,5 +1,7 @@
 //! What a file has besides its pixels: in the segments of a JPEG, or the chunks of a PNG or WebP.
 
+use std::ops::RangeInclusive;
+
 use model::image::Format;
 
 /// What XMP, comments and text chunks name rights and gain maps by, in any case.
@@ -18,6 +20,9 @@ const WORDS: [&[u8]; 11] = [
 ];
 /// The IPTC fields for copyright, author and credit.
 const IPTC_FIELDS: [&[u8]; 3] = [b"\x1c\x02\x74", b"\x1c\x02\x50", b"\x1c\x02\x6e"];
+/// Windows' title, comment, author, keywords and subject, in UTF-16.
+const WINDOWS_TAGS: RangeInclusive<u16> = 0x9c9b..=0x9c9f;
+const WINDOWS_AUTHOR: exif::Tag = exif::Tag(exif::Context::Tiff, 0x9c9d);
 /// What a PNG is displayed by.
 const PNG_CHUNKS: [&[u8]; 10] =
     [b"IHDR", b"PLTE", b"tRNS", b"gAMA", b"cHRM", b"sRGB", b"iCCP", b"cICP", b"IDAT", b"IEND"];
@@ -68,14 +73,17 @@ pub(crate) fn has_notice_or_hdr(file: &[u8], format: Format) -> bool {
             [0xe1] | b"eXIf" if !part.data.starts_with(b"http") => has_exif_notice(part.data),
             [0xed] => IPTC_FIELDS.iter().any(|field| contains(part.data, field)),
             // What is compressed or in hex digits may be a notice.
-            b"tEXt" | b"zTXt" | b"iTXt"
-                if [&b"Author\0"[..], b"Raw profile", b"XML:com.adobe.xmp\0\x01"]
+            b"zTXt" => true,
+            b"iTXt" if part.data.split(|byte| *byte == 0).nth(1) == Some(&[1]) => true,
+            b"tEXt" | b"iTXt"
+                if [&b"Author\0"[..], b"Raw profile"]
                     .iter()
                     .any(|it| part.data.starts_with(it)) =>
             {
                 true
             }
-            _ => !is_displayed(&part, format) && WORDS.iter().any(|word| contains(part.data, word)),
+            [0xfe] | b"tEXt" => is_notice(part.data),
+            _ => !is_displayed(&part, format) && has_word(part.data),
         })
 }
 
@@ -99,7 +107,7 @@ pub(crate) fn stripped(
             pieces.extend(unplaced.take());
         }
     }
-    if format == Format::Jpeg {
+    if format == Format::Jpeg && has_end(file) {
         pieces.push(&[0xff, END_OF_IMAGE]);
     }
     let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
@@ -129,8 +137,7 @@ pub(crate) fn has_end(jpeg: &[u8]) -> bool {
     parts(jpeg, Format::Jpeg).any(|part| part.name == [END_OF_IMAGE])
 }
 
-/// A segment or chunk with Exif data that states nothing but `orientation`. Browsers ignore that in a
-/// WebP.
+/// A segment or chunk with Exif data that states nothing but `orientation`.
 fn orientation_part(format: Format, orientation: u32) -> Option<Vec<u8>> {
     let exif = [EXIF_BEFORE_ORIENTATION, &[orientation as u8], &[0; 6]].concat();
     let length = exif.len() as u32;
@@ -152,14 +159,30 @@ fn is_srgb(chromaticities: &[u8]) -> bool {
 
 /// Cameras write these fields blank.
 fn has_exif_notice(exif: &[u8]) -> bool {
-    let has_text = |field: &exif::Field| match &field.value {
-        exif::Value::Ascii(lines) => lines.iter().any(|line| !line.trim_ascii().is_empty()),
-        _ => true,
+    let says_so = |field: &exif::Field| {
+        let mut text = match &field.value {
+            exif::Value::Ascii(lines) => lines.concat(),
+            exif::Value::Byte(bytes) if WINDOWS_TAGS.contains(&field.tag.number()) => bytes.clone(),
+            exif::Value::Undefined(bytes, _) if field.tag == exif::Tag::UserComment => {
+                bytes.clone()
+            }
+            _ => Vec::new(),
+        };
+        // That leaves the Latin-1 of UTF-16.
+        text.retain(|byte| *byte != 0);
+        match field.tag {
+            exif::Tag::Copyright | exif::Tag::Artist | WINDOWS_AUTHOR => {
+                !text.trim_ascii().is_empty()
+            }
+            _ => is_notice(&text),
+        }
     };
-    read_exif(exif).is_some_and(|fields| {
-        let tags = [exif::Tag::Copyright, exif::Tag::Artist];
-        tags.iter().any(|tag| fields.get_field(*tag, exif::In::PRIMARY).is_some_and(has_text))
-    })
+    read_exif(exif).is_some_and(|fields| fields.fields().any(says_so))
+}
+
+/// Whether a `text` in UTF-8 or Latin-1 names rights.
+fn is_notice(text: &[u8]) -> bool {
+    has_word(text) || text.contains(&0xa9) && str::from_utf8(text).is_err()
 }
 
 /// Whether the picture depends on `part`.
@@ -187,6 +210,10 @@ fn start_bytes(format: Format) -> usize {
 fn parts(file: &[u8], format: Format) -> impl Iterator<Item = Part<'_>> {
     let mut rest = file.get(start_bytes(format)..).unwrap_or_default();
     std::iter::from_fn(move || {
+        if format == Format::Jpeg {
+            // Decoders skip bytes between segments, which some phones write.
+            rest = &rest[rest.windows(2).position(|pair| pair[0] == 0xff && pair[1] != 0)?..];
+        }
         let part = match format {
             Format::Jpeg => segment(rest),
             Format::Png => png_chunk(rest),
@@ -225,6 +252,10 @@ fn webp_chunk(rest: &[u8]) -> Option<Part<'_>> {
     let length = u32::from_le_bytes(*rest.get(4..)?.first_chunk()?) as usize;
     let whole = rest.get(..8 + length.next_multiple_of(2))?;
     Some(Part { name: &whole[..4], data: &whole[8..8 + length], whole })
+}
+
+fn has_word(data: &[u8]) -> bool {
+    WORDS.iter().any(|word| contains(data, word))
 }
 
 fn contains(data: &[u8], word: &[u8]) -> bool {

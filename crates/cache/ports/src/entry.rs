@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use caching::Terms;
 use http::HeaderName;
-use http::header::SET_COOKIE;
+use model::fields::Common;
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::position::Watermark;
@@ -292,7 +292,8 @@ impl CachedResponse {
         if self.read_at.number() & NO_COOKIE != 0 {
             return false;
         }
-        let has_one = self.object.head.headers.get(&SET_COOKIE).is_some();
+        let has_one =
+            self.object.head.headers.first(const { Common::named("set-cookie") }).is_some();
         self.read_at.set_bits(if has_one { 0 } else { NO_COOKIE });
         has_one
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 use model::limits::OTHER_URLS_MAX;
+use model::redirect::RedirectTarget;
 use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path, RequestHeaders};
 use policy::access::unsigned;
 use policy::function::{ChosenOrigin, Flaw};
@@ -67,6 +68,16 @@ impl Resolved {
             return Ok(self.clone());
         }
         let detour = Detour::along(self.behavior(), Some(ChosenOrigin::called(id)));
+        let resolved = Resolved::by(self.distribution.clone(), self.requested_url.clone(), detour)?;
+        Ok(Resolved { earlier: self.earlier.clone(), ..resolved })
+    }
+
+    /// The same from the origin or group of `other`.
+    pub fn at_origin_of(&self, other: &Resolved) -> Result<Resolved, Flaw> {
+        let Some(chosen) = other.detour().and_then(|it| it.origin.clone()) else {
+            return self.at_origin(&other.behavior().target_origin_id);
+        };
+        let detour = Detour::along(self.behavior(), Some(chosen));
         let resolved = Resolved::by(self.distribution.clone(), self.requested_url.clone(), detour)?;
         Ok(Resolved { earlier: self.earlier.clone(), ..resolved })
     }
@@ -184,6 +195,9 @@ impl Resolved {
     #[inline]
     pub fn key(&self, headers: &RequestHeaders) -> CacheKey {
         let key = self.original_key(headers);
+        if let Some(target) = &headers.metadata.redirect_target {
+            return target_key(key, target, headers);
+        }
         match headers.metadata.image {
             Some(image) => CacheKey::of(&[b"image", key.as_bytes(), image.to_string().as_bytes()]),
             None if headers.metadata.source_tags.is_some() => {
@@ -244,6 +258,14 @@ impl Resolved {
     pub fn behavior(&self) -> &CacheBehavior {
         self.distribution.behavior_at(self.place)
     }
+}
+
+/// The key of the bytes to which the resource under `key` redirects. They are stored with the tags of
+/// the redirect, so one with other tags must not find them.
+#[cold]
+fn target_key(key: CacheKey, target: &RedirectTarget, headers: &RequestHeaders) -> CacheKey {
+    let tags = headers.metadata.source_tags.as_ref().map_or(&b""[..], |it| it.as_bytes());
+    CacheKey::of(&[b"target", key.as_bytes(), target.location.resource().as_bytes(), tags])
 }
 
 /// The cache behavior that applied to a request.

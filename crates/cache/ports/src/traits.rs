@@ -20,6 +20,7 @@ use caching::Coding;
 use control::{State, Tentative};
 use flow::Change;
 use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
 use http::StatusCode;
 use model::{
     Attributes, CacheKey, Country, DistributionName, FieldLevelEncryption, Guessed, Invalidation,
@@ -29,7 +30,8 @@ use placement::{Seat, View};
 use policy::access::Claim;
 use wire::exchange::{Answer, Question, Sample};
 use wire::limits::{Grant, LimitMessage};
-use wire::transfer;
+use wire::query::{Query, Request};
+use wire::{codec, transfer};
 
 use crate::account::Account;
 use crate::body::BodyStream;
@@ -46,6 +48,10 @@ pub trait Host: Send + Sync {
     fn now(&self) -> Moment;
     /// Waits for `time`.
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
+    /// The same, between the rounds of a loop that polls. Tests that skip short waits keep this one.
+    fn tick(&self, interval: Duration) -> BoxFuture<'static, ()> {
+        self.sleep(interval)
+    }
     /// A random number.
     fn dice(&self) -> u128;
     /// The wall clock.
@@ -109,6 +115,10 @@ pub enum PeerError {
     Broken(String),
 }
 
+/// The frames of a relayed response, each with the time from its first byte to its last. Only after
+/// [`PeerError::Unreachable`] is it certain that the peer has not read the request.
+pub type RelayFrames = BoxStream<'static, Result<(Bytes, Duration), PeerError>>;
+
 /// The other nodes.
 pub trait Peers: Send + Sync {
     /// Sends a question to `to`, whose head must arrive within `patience`. Interim responses before
@@ -140,6 +150,31 @@ pub trait Peers: Send + Sync {
         _message: LimitMessage,
     ) -> BoxFuture<'static, Option<Option<Grant>>> {
         Box::pin(std::future::ready(None))
+    }
+    /// Sends a query to `to`, which may be this node. `None` if there is no response in time.
+    fn call(&self, _to: &NodeName, _request: Request) -> BoxFuture<'static, Option<Bytes>> {
+        Box::pin(std::future::ready(None))
+    }
+    /// Whether the connection for relayed requests to `to` is open, and packets arrive on it.
+    /// Otherwise this begins to open it.
+    fn is_relay_open(&self, _to: &NodeName) -> bool {
+        false
+    }
+    /// Sends an encoded `RelayRequest` to `to`; `None` if that is not possible without waiting.
+    fn relay(&self, _to: &NodeName, _request: Bytes) -> Option<RelayFrames> {
+        None
+    }
+}
+
+impl dyn Peers + '_ {
+    /// The response of `to` to a `query`, if there is one in time.
+    pub fn query<Q: Query>(
+        &self,
+        to: &NodeName,
+        query: &Q,
+    ) -> BoxFuture<'static, Option<Q::Response>> {
+        let response = self.call(to, Request::of(query));
+        Box::pin(async move { response.await.and_then(|it| codec::decode(&it, it.len()).ok()) })
     }
 }
 
@@ -360,6 +395,8 @@ pub trait Journal: Send + Sync {
     fn origin_changed(&self, _address: &str, _change: Change) {}
     /// Records that the health check of an origin, by its id, has another outcome than before.
     fn check_changed(&self, _site: &DistributionName, _origin: &str, _outcome: &CheckOutcome) {}
+    /// Records that a redirect to `server` reaches viewers, although the site follows others.
+    fn redirect_not_followed(&self, _site: &DistributionName, _server: &str, _cause: &str) {}
     /// Whether the next request of a viewer should be traced.
     fn wants_trace(&self) -> bool {
         false

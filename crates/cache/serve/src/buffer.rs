@@ -143,6 +143,7 @@ struct Inner {
     written_bytes: u64,
     readers: BTreeMap<u64, Slot>,
     next_reader: u64,
+    takes_readers: bool,
     writer: Option<Waker>,
 }
 

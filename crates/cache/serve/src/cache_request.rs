@@ -1,5 +1,6 @@
 //! A request to the cache of one tier, by a viewer at its edge, or by a peer from the tier below.
 
+mod target;
 mod variants;
 
 use std::borrow::Cow;
@@ -81,6 +82,8 @@ pub struct CacheRequest {
     pub dictionary: Option<Arc<Dictionary>>,
     /// The viewer's rate limits that apply if the cache has no answer.
     pub miss_limits: Option<Arc<MissLimits>>,
+    /// At the edge, the viewer's own request if this one follows its redirect.
+    pub redirected_from: Option<Arc<CacheRequest>>,
 }
 
 /// How a node knows that it has missed no purge.
@@ -295,6 +298,11 @@ impl CacheRequest {
         if self.is_failed_prefetch(status) {
             return Storability::never(Unstorable::Status);
         }
+        if self.target().is_some()
+            && let Err(reason) = caching::redirect::check_storable(status, response)
+        {
+            return Storability::never(reason);
+        }
         let files = &self.resolved.distribution.versioned_files;
         if files.is_on()
             && status == StatusCode::OK
@@ -346,7 +354,9 @@ impl CacheRequest {
     /// Whether its path may be that of a versioned file.
     pub(crate) fn may_be_versioned(&self) -> bool {
         let files = &self.resolved.distribution.versioned_files;
-        files.is_on() && policy::versioned::may_be_versioned(files, &self.resolved.stored_url.path)
+        files.is_on()
+            && self.target().is_none()
+            && policy::versioned::may_be_versioned(files, &self.resolved.stored_url.path)
     }
 
     /// Whether it is a prefetch, and `status` an error.

@@ -44,7 +44,7 @@ impl CacheError {
 
 pub fn status(failure: Failure) -> StatusCode {
     match failure {
-        Failure::Unreachable | Failure::LargeHead => StatusCode::BAD_GATEWAY,
+        Failure::Unreachable | Failure::LargeHead | Failure::Redirect => StatusCode::BAD_GATEWAY,
         Failure::Image(_) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
         Failure::TimedOut | Failure::NotCached => StatusCode::GATEWAY_TIMEOUT,
         Failure::Misdirected
@@ -62,6 +62,7 @@ pub fn detail(failure: Failure) -> &'static str {
     match failure {
         Failure::Unreachable => "origin-unreachable",
         Failure::LargeHead => "origin-headers-too-large",
+        Failure::Redirect => "redirect-failed",
         Failure::ServerError => "origin-error",
         Failure::TimedOut => "origin-timed-out",
         Failure::Misdirected => "no-origin",

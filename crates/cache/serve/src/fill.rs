@@ -188,7 +188,8 @@ impl FillTask<'_> {
     }
 
     async fn ask(&mut self) -> Step {
-        let next = self.previous_owners().or_else(|| self.sources.next(self.world.tiers));
+        let next =
+            self.previous_owners().or_else(|| self.sources.next(self.world.tiers, self.request));
         let Some(mut source) = next else { return Step::fail(Failure::Unreachable) };
         let began = self.transitions.is_traced().then(|| self.world.host.now());
         self.transitions.explain(|| format!("({source})"));

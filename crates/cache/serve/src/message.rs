@@ -85,11 +85,15 @@ impl Headers {
     /// The value of the first field called `name`. It is a copy, which does not keep the read
     /// buffer of a connection from being reused.
     pub fn get(&self, name: Common) -> Option<HeaderValue> {
-        let value = match self {
-            Headers::Map(headers) => headers.get(name.as_header())?.as_bytes(),
-            Headers::Patched(patched) => patched.get(name)?,
-        };
-        HeaderValue::from_bytes(value).ok()
+        HeaderValue::from_bytes(self.value(name)?).ok()
+    }
+
+    /// The same without a copy.
+    pub fn value(&self, name: Common) -> Option<&[u8]> {
+        match self {
+            Headers::Map(headers) => headers.get(name.as_header()).map(HeaderValue::as_bytes),
+            Headers::Patched(patched) => patched.get(name),
+        }
     }
 
     /// Sets a field that only the origin may have set before. The `value` is printable ASCII.

@@ -5,6 +5,7 @@ pub(crate) mod pending;
 mod attempt;
 mod collapse;
 mod wait;
+mod reload;
 mod compare;
 pub(crate) mod original;
 
@@ -57,7 +58,9 @@ pub(crate) async fn obtain(
     request: &CacheRequest,
     account: &mut Account,
 ) -> Result<Representation, CacheError> {
-    if let Probe::Hit(representation) = probe(world, request, account) {
+    if request.target().is_none()
+        && let Probe::Hit(representation) = probe(world, request, account)
+    {
         return Ok(representation);
     }
     Box::pin(run(world, request, false, account)).await.map_err(|unserved| match unserved {
@@ -204,13 +207,14 @@ impl Context<'_> {
     }
 
     fn lookup(&mut self) -> Step {
-        let Context { world, request, found, .. } = &*self;
-        if self.attempt.loads < LOADS_MAX && found.is_on_disk(world) {
+        let Context { world, request, found, attempt, .. } = self;
+        if attempt.loads < LOADS_MAX && found.is_on_disk(world) {
             return Step::Load;
         }
         let now = world.host.now();
         let stored = found.facts(now);
-        let is_limited = caching::is_reload(&request.directives(), stored) && {
+        attempt.is_reload = caching::is_reload(&request.directives(), stored);
+        let is_limited = attempt.is_reload && {
             let key = (found.key, Route::plan(world, request).rank());
             let reloads = &world.fills.marks.reloads;
             !reloads

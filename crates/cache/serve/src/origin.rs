@@ -6,13 +6,17 @@ mod outgoing;
 pub(crate) mod shields;
 mod response;
 mod signing;
+mod mesh_limit;
 mod turn;
+mod ways;
+mod relay;
 mod exchange;
 mod choose;
 mod unsent;
 pub(crate) mod check;
 pub(crate) mod nearest;
 pub(crate) mod behalf;
+pub(crate) mod target;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +27,7 @@ use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
+use model::redirect::RedirectTarget;
 use model::{Distribution, Fields, LogPosition, Moment, Origin, Tier};
 use policy::Behalf;
 use policy::origin_response::Rules;
@@ -42,9 +47,12 @@ pub use check::works;
 pub(crate) use choose::peer_timeout;
 pub use choose::pool::member_for;
 pub use choose::send;
+pub use mesh_limit::receive_load;
 pub use outgoing::{Outgoing, passage};
 pub(crate) use outgoing::{via, via_text};
 pub use response::Changes;
+pub(crate) use unsent::was_not_sent;
+pub(crate) use ways::may_relay_for;
 
 /// What a fill has of the response already.
 #[derive(Clone, Copy)]
@@ -56,7 +64,8 @@ pub(crate) enum Known<'a> {
     Start(&'a Missing, Occasion),
 }
 
-/// Asks the origin for the response to `request`. Without a `fill`, that continues another one.
+/// Asks the origin for the response to `request`, or the target of the redirect that it follows.
+/// Without a `fill`, that continues another response.
 pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
@@ -75,7 +84,14 @@ pub(crate) async fn ask(
     let (as_of, newer_site) = position_and_newer_site(world, request);
     let requested_at = world.host.now();
     let failure = |error| failure_for(request, error);
-    let (answer, mut selecting) = behalf::ask(world, request, outgoing).await.map_err(failure)?;
+    let (answer, mut selecting) = match request.target() {
+        Some(RedirectTarget { location, .. }) => {
+            let headers = outgoing.headers.into_map();
+            let sent = Box::pin(target::send(world, request, location, Method::GET, &headers));
+            (sent.await.map_err(failure)?, Vec::new())
+        }
+        None => behalf::ask(world, request, outgoing).await.map_err(failure)?,
+    };
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
     if let Some(site) = newer_site {
@@ -96,7 +112,7 @@ pub(crate) async fn ask(
         answered.begins_at = missing.from();
     }
     let mut storability = request.storability(head.status, &head.headers);
-    if versioned::tag(request, head, &storability, &mut selecting) {
+    if request.target().is_none() && versioned::tag(request, head, &storability, &mut selecting) {
         storability = request.storability(head.status, &head.headers);
     }
     let is_private = match head.status {

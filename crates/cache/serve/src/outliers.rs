@@ -3,6 +3,8 @@
 //! An outlier gets no requests of this node. After a back-off it is probed, so that no viewer has
 //! to find out whether it has recovered, and then gets its keys back gradually. Each node decides
 //! for itself, so one with a bad link ejects nobody for the others. Nothing here reads a clock.
+//!
+//! A shield that its region cannot spare is only avoided for origins that have a standby region.
 
 mod meter;
 
@@ -55,6 +57,8 @@ struct Ejection {
     reason: Slowness,
     back_off: Duration,
     phase: Phase,
+    /// Whether its region cannot spare it, so that only another region can take its keys.
+    needs_standby: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -75,16 +79,29 @@ impl Outliers {
         self.lock().iter().filter_map(|(name, it)| Some((name.clone(), it.reason()?))).collect()
     }
 
+    /// Whether `peer` gets no requests, for any origin.
     pub(crate) fn is_ejected(&self, peer: &NodeName) -> bool {
-        self.has_any.load(Ordering::Relaxed)
-            && self.lock().get(peer).and_then(Peer::reason).is_some()
+        self.holds(peer, |it| it.reason().is_some() && !it.needs_standby())
+    }
+
+    /// Whether `peer` gets no requests that another node can take.
+    pub(crate) fn is_slow(&self, peer: &NodeName) -> bool {
+        self.holds(peer, |it| it.reason().is_some())
     }
 
     /// Whether `peer` is not asked for `key`. All nodes give the keys back in the same order.
     pub(crate) fn avoids(&self, peer: &NodeName, key: &CacheKey, now: impl Fn() -> Moment) -> bool {
-        let [.., turn, _] = *key.as_bytes();
-        self.has_any.load(Ordering::Relaxed)
-            && self.lock().get(peer).is_some_and(|it| it.is_avoided(now(), turn))
+        self.holds(peer, |it| it.is_avoided(now(), turn_of(key)) && !it.needs_standby())
+    }
+
+    /// The same if a standby region can take `key`.
+    pub(crate) fn avoids_with_standby(
+        &self,
+        peer: &NodeName,
+        key: &CacheKey,
+        now: impl Fn() -> Moment,
+    ) -> bool {
+        self.holds(peer, |it| it.is_avoided(now(), turn_of(key)))
     }
 
     /// Drops what was measured while this node itself did not run.
@@ -95,11 +112,13 @@ impl Outliers {
     }
 
     /// Ends an interval. Returns the peers to probe, each with the time that a probe may take.
+    /// `has_standby` says whether a shield's region and another one can replace each other.
     pub(crate) fn review(
         &self,
         mesh: &Mesh,
         now: Moment,
         rtt: impl Fn(&NodeName) -> Option<Duration>,
+        has_standby: impl Fn(&NodeName) -> bool,
     ) -> Vec<(NodeName, Duration)> {
         let mut peers = self.lock();
         peers.retain(|name, _| mesh.view.seat_of(name).is_some());
@@ -113,13 +132,14 @@ impl Outliers {
             let limits = Signal::ALL.map(|signal| limit(&peers, mesh, &name, signal));
             let can_be_spared = can_be_spared(&peers, mesh, &name, now);
             let Some(peer) = peers.get_mut(&name) else { continue };
-            if !can_be_spared {
+            if !can_be_spared && !has_standby(&name) {
                 peer.ejection = None;
             } else if peer.begin_probes(now) {
                 probes.push((name, peer.meter.probe_timeout(limits[Signal::Throughput as usize])));
             } else if let Some(reason) = peer.slowness(limits) {
                 peer.eject(reason, now);
             }
+            peer.ejection.iter_mut().for_each(|it| it.needs_standby = !can_be_spared);
         }
         self.has_any.store(peers.values().any(|it| it.is_avoided(now, u8::MAX)), Ordering::Relaxed);
         probes
@@ -136,9 +156,18 @@ impl Outliers {
         }
     }
 
+    fn holds(&self, peer: &NodeName, fact: impl Fn(&Peer) -> bool) -> bool {
+        self.has_any.load(Ordering::Relaxed) && self.lock().get(peer).is_some_and(fact)
+    }
+
     fn lock(&self) -> MutexGuard<'_, Peers> {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn turn_of(key: &CacheKey) -> u8 {
+    let [.., turn, _] = *key.as_bytes();
+    turn
 }
 
 /// The delay above which `name` is slow. Without neighbours, they count as barely good enough.
@@ -155,7 +184,8 @@ fn limit(peers: &Peers, mesh: &Mesh, name: &NodeName, signal: Signal) -> Duratio
 fn can_be_spared(peers: &Peers, mesh: &Mesh, name: &NodeName, now: Moment) -> bool {
     let Some(member) = mesh.view.seat_of(name).map(|it| mesh.view.member(it)) else { return false };
     let is_out = |it: &&Member| {
-        it.name == *name || peers.get(&it.name).is_some_and(|it| it.is_avoided(now, u8::MAX))
+        let is_avoided = |it: &Peer| it.is_avoided(now, u8::MAX) && !it.needs_standby();
+        it.name == *name || peers.get(&it.name).is_some_and(is_avoided)
     };
     let mut tiers =
         [Tier::Regional, Tier::Shield].into_iter().filter(|it| member.tiers.contains(*it));
@@ -184,6 +214,10 @@ impl Peer {
                 now.since(since) < RAMP * u32::from(turn) / u32::from(u8::MAX)
             }
         })
+    }
+
+    fn needs_standby(&self) -> bool {
+        self.ejection.is_some_and(|it| it.needs_standby)
     }
 
     fn is_suspect(&self) -> bool {
@@ -229,7 +263,8 @@ impl Peer {
     fn eject(&mut self, reason: Slowness, now: Moment) {
         let back_off = self.ejection.map_or(BACK_OFF, |it| BACK_OFF_MAX.min(it.back_off * 2));
         let phase = Phase::WaitsUntil(now.plus(back_off));
-        self.ejection = Some(Ejection { reason, back_off, phase });
+        self.ejection =
+            Some(Ejection { reason, back_off, phase, needs_standby: self.needs_standby() });
         self.intervals.clear();
     }
 

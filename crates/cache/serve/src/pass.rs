@@ -1,6 +1,6 @@
 //! Passes a `GET` or `HEAD` that no shared copy can answer to the origin, as the viewer sent it.
 //!
-//! The edge asks the origin itself. It goes through one shield instead if the origin names the
+//! The edge asks the origin, by the fastest way. It asks one shield instead if the origin names the
 //! region of its shields, or if the edge cannot connect to it. Nothing is looked up, shared or
 //! stored on the way, and no purge stops the response.
 
@@ -35,9 +35,10 @@ pub fn outgoing(request: &CacheRequest) -> Outgoing {
 pub async fn for_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
-    outgoing: Outgoing,
+    mut outgoing: Outgoing,
 ) -> Result<Box<UpstreamResponse>, CacheError> {
-    let origin = request.resolved.distribution.origin_of(request.behavior());
+    outgoing.may_be_relayed = true;
+    let origin = world.shielded_origin(&request.resolved);
     let origin = origin.ok_or(CacheError::Failed(Failure::Misdirected))?;
     let share = take_share(world, request.site(), request.party, &request.headers).await?;
     let mut answer = ask(world, request, origin, outgoing).await.map_err(CacheError::Failed)?;
@@ -65,7 +66,8 @@ async fn ask(
 ) -> Result<Box<UpstreamResponse>, Failure> {
     let relayed = &world.fills.marks.relayed;
     let server = || CacheKey::of(&[origin.server().as_bytes()]);
-    let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
+    let names_shields = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto));
+    let prefers_shield = names_shields && !origin.direct
         || !relayed.is_unused() && relayed.has(server(), world.host.now());
     if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
         return answered;

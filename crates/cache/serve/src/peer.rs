@@ -156,5 +156,6 @@ fn cache_request(
         coding: None,
         dictionary: None,
         miss_limits: None,
+        redirected_from: None,
     }))
 }

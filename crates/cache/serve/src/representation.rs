@@ -1,6 +1,7 @@
 //! Representation: a response to send, from the cache or from a fetch, with the permission to send
 //! it.
 
+use std::borrow::Cow;
 use std::mem;
 use std::sync::{Arc, OnceLock};
 
@@ -8,6 +9,7 @@ use caching::{ByteRange, Storability, Terms, Validators};
 use control::PurgeStatus;
 use futures_util::StreamExt;
 use http::HeaderMap;
+use model::fields::Common;
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 use ports::account::{Reading, Verdict};
@@ -25,6 +27,16 @@ use crate::lend;
 use crate::lineage::Lineage;
 use crate::manifest::Manifest;
 use crate::world::World;
+
+/// The common fields that select a variant or state a lifetime.
+const ABOUT_CACHING: [Common; 6] = [
+    Common::named("cache-control"),
+    Common::named("cdn-cache-control"),
+    Common::named("edge-control"),
+    Common::named("expires"),
+    Common::named("surrogate-control"),
+    Common::named("vary"),
+];
 
 /// A response to send: from the cache, or while it arrives.
 pub struct Representation {
@@ -48,6 +60,8 @@ pub(crate) enum Version {
     Of(Arc<Entry>),
     /// That of a response that is arriving.
     Arriving(Arc<FillHead>),
+    /// None that a cache could confirm.
+    Unknown,
 }
 
 impl Version {
@@ -55,6 +69,7 @@ impl Version {
         match self {
             Version::Of(entry) => Validators::strong(&copy(&entry).object.head.headers.unpack()),
             Version::Arriving(fill_head) => Validators::strong(&fill_head.head.headers),
+            Version::Unknown => Validators::default(),
         }
     }
 }
@@ -86,6 +101,27 @@ impl Representation {
                 None => &sliced.manifest.head,
             },
         }
+    }
+
+    /// The head, or only its fields that select a variant or state a lifetime, which are unpacked sooner.
+    pub fn partial_head(&self) -> Cow<'_, Head> {
+        match &self.form {
+            Form::Stored(entry, head) if head.get().is_none() => {
+                let stored = &copy(entry).object.head;
+                Cow::Owned(stored.with(stored.headers.unpack_only(&ABOUT_CACHING)))
+            }
+            Form::Stored(..) | Form::Filling(..) | Form::Sliced(..) => Cow::Borrowed(self.head()),
+        }
+    }
+
+    /// Whether it is a redirect. This unpacks no head.
+    #[inline]
+    pub fn is_redirect(&self) -> bool {
+        policy::follow::is_redirect(match &self.form {
+            Form::Stored(entry, _) => copy(entry).object.head.status,
+            Form::Filling(fill_head, _) => fill_head.head.status,
+            Form::Sliced(_) => return false,
+        })
     }
 
     /// Takes the header fields, to turn them into those sent. A cached head was unpacked for this

@@ -49,10 +49,8 @@ impl Route {
     ) -> Route {
         let mesh = world.members.mesh();
         let me = mesh.view.seat_of(&world.name);
-        let origin = request.resolved.distribution.origin_of(request.behavior());
-        let shields = origin.map_or(Chosen::All, |origin| {
-            world.shields(origin).or_standby(origin, &world.ledger.state(), &mesh)
-        });
+        let origin = world.shielded_origin(&request.resolved);
+        let shields = origin.map_or(Chosen::All, |origin| world.present_shields(origin, key));
         let shares = origin.and_then(|origin| Some(world.limit(request.site(), origin)?.shares()));
         let may_ask = |seat| shares.as_ref().is_none_or(|shares| shares.entitle(seat));
         // A slow shield may be the only node with a share of the origin's limit.

@@ -5,7 +5,7 @@
 use control::State;
 use control::shields::{DEFAULT_KEY, SHIELDS_PROTOCOL, nearest_key, standby_key};
 use model::origin::ShieldChoice;
-use model::{CacheKey, Member, Origin, Region, Tier};
+use model::{CacheKey, Member, NodeName, Origin, Region, Tier};
 use placement::{Shields, View};
 use ports::Mesh;
 
@@ -44,15 +44,24 @@ impl Chosen {
         region.cloned().map_or(Chosen::All, Chosen::Of)
     }
 
-    /// The same, or the second nearest region while the chosen one has no live shield.
-    pub(crate) fn or_standby(self, origin: &Origin, state: &State, mesh: &Mesh) -> Chosen {
+    /// The same, or the second nearest region while the chosen one has no live shield. That region
+    /// also takes over from shields that are all drained or slow, if one of its own is neither.
+    pub(crate) fn or_standby(
+        self,
+        origin: &Origin,
+        state: &State,
+        mesh: &Mesh,
+        is_slow: &dyn Fn(&NodeName) -> bool,
+    ) -> Chosen {
         let Chosen::Of(region) = &self else { return self };
-        let is_there = |it: &Member| it.tiers.contains(Tier::Shield) && it.region == *region;
-        let mut members = mesh.view.members().iter().zip(&mesh.alive);
-        if members.any(|(member, is_alive)| *is_alive && is_there(member)) {
+        let is_fit = |name: &NodeName| !mesh.view.is_drained(name) && !is_slow(name);
+        if live_shields(mesh, region).any(is_fit) {
             return self;
         }
-        standby_key(origin).and_then(|key| state.nearest(&key).cloned()).map_or(self, Chosen::Of)
+        let is_down = live_shields(mesh, region).next().is_none();
+        let standby = standby_key(origin).and_then(|key| state.nearest(&key));
+        let standby = standby.filter(|it| is_down || live_shields(mesh, it).any(is_fit));
+        standby.cloned().map_or(self, Chosen::Of)
     }
 
     /// The same for a walk.
@@ -63,6 +72,12 @@ impl Chosen {
             Chosen::Nobody => Shields::Nobody,
         }
     }
+}
+
+fn live_shields<'a>(mesh: &'a Mesh, region: &'a Region) -> impl Iterator<Item = &'a NodeName> {
+    let is_there = move |it: &Member| it.tiers.contains(Tier::Shield) && it.region == *region;
+    let members = mesh.view.members().iter().zip(&mesh.alive);
+    members.filter(move |(it, is_alive)| **is_alive && is_there(it)).map(|(it, _)| &it.name)
 }
 
 /// The region that `server` uses until it is known which one reaches it fastest.

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use control::shields::standby_key;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join3};
-use model::NodeName;
 use model::sort::CollectTree;
+use model::{NodeName, Tier};
 
 use crate::shields::Chosen;
 use crate::world::World;
@@ -39,10 +40,25 @@ async fn judge_peers(world: &Arc<World>) {
             world.outliers.discard_interval();
         }
         let mesh = world.members.mesh();
-        for (peer, timeout) in world.outliers.review(&mesh, now, |it| world.peers.rtt(it)) {
+        let rtt = |peer: &NodeName| world.peers.rtt(peer);
+        for (peer, timeout) in world.outliers.review(&mesh, now, rtt, |it| has_standby(world, it)) {
             world.host.spawn(probe(world.clone(), peer, timeout).boxed());
         }
     }
+}
+
+/// Whether `peer` is a shield in the nearest or the standby region of an origin that has both.
+fn has_standby(world: &World, peer: &NodeName) -> bool {
+    let view = &world.members.mesh().view;
+    let member = view.seat_of(peer).map(|seat| view.member(seat));
+    let Some(shield) = member.filter(|it| it.tiers.contains(Tier::Shield)) else { return false };
+    let state = world.ledger.state();
+    let mut origins = state.served_distributions().flat_map(|site| &site.origins);
+    origins.any(|origin| {
+        let standby = standby_key(origin).and_then(|key| state.nearest(&key));
+        let is_nearest = || world.shields(origin) == Chosen::Of(shield.region.clone());
+        standby.is_some_and(|it| *it == shield.region || is_nearest())
+    })
 }
 
 async fn probe(world: Arc<World>, peer: NodeName, timeout: Duration) {

@@ -14,7 +14,8 @@ pub struct UpstreamResponse {
     pub body_bytes: Option<u64>,
     /// The `Cache-Status` members of the tiers above.
     pub(crate) trail: String,
-    pub(crate) source: Source,
+    /// Who has answered.
+    pub source: Source,
     /// Which caches the request to the origin bypassed, if this node sent it.
     pub(crate) bypass: CacheBypass,
     /// The first byte of the response that the body has: 0, unless only the rest was asked for.

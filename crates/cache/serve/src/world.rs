@@ -13,6 +13,7 @@ pub(crate) mod searches;
 pub(crate) mod health;
 pub(crate) mod limiter;
 mod counts;
+mod nearest;
 pub(crate) mod versioned;
 pub(crate) mod images;
 
@@ -112,6 +113,18 @@ impl World {
     pub(crate) fn shields(&self, origin: &Origin) -> Chosen {
         let protocol = self.members.oldest_member_protocol();
         Chosen::before(origin, &self.ledger.state(), &self.members.mesh().view, protocol)
+    }
+
+    /// The same, or the standby region while none of them is fit to fetch `key`.
+    pub(crate) fn present_shields(&self, origin: &Origin, key: &CacheKey) -> Chosen {
+        let is_slow =
+            |peer: &NodeName| self.outliers.avoids_with_standby(peer, key, || self.host.now());
+        self.shields(origin).or_standby(
+            origin,
+            &self.ledger.state(),
+            &self.members.mesh(),
+            &is_slow,
+        )
     }
 
     /// Whether no member is known to speak an older protocol.

@@ -202,7 +202,7 @@ impl Disk {
     pub(crate) fn offer(
         &self,
         key: CacheKey,
-        entry: Arc<Entry>,
+        entry: &Entry,
         ownership: Ownership,
         occasion: Occasion,
     ) {
@@ -218,11 +218,15 @@ impl Disk {
             shared.dropped.fetch_add(1, Relaxed);
             return;
         }
+        let Some(id) = shared.volume.load().as_ref().map(|it| it.layout.id) else { return };
+        let Some(record) = shared.context.write(key, entry) else { return };
         let queued = shared.queued_bytes.fetch_add(bytes, Relaxed) + bytes;
-        let queue = lock(&self.queue);
-        let offer = Offer { key, entry, bytes, ownership, occasion };
-        let is_taken = queued <= shared.queued_bytes_max
-            && queue.as_ref().is_some_and(|queue| queue.send(Work::Write(offer)).is_ok());
+        let is_taken = queued <= shared.queued_bytes_max && {
+            let sums = record.body_sums(id);
+            let site = entry.distribution().cloned();
+            let offer = Box::new(Offer { record, sums, site, bytes, ownership, occasion });
+            lock(&self.queue).as_ref().is_some_and(|queue| queue.send(Work::Write(offer)).is_ok())
+        };
         if !is_taken {
             shared.queued_bytes.fetch_sub(bytes, Relaxed);
             shared.dropped.fetch_add(1, Relaxed);

@@ -312,7 +312,7 @@ impl ports::Store for Store {
             let is_admitted = disk.admits(&key, &entry, demand, Occasion::Fetch);
             disk.forget(&key);
             if is_admitted {
-                disk.offer(key, entry.clone(), demand.ownership, Occasion::Fetch);
+                disk.offer(key, &entry, demand.ownership, Occasion::Fetch);
             }
         }
         self.memory.keep_for(key, entry, demand);
@@ -349,7 +349,7 @@ impl ports::Store for Store {
             && let Some(ownership) = self.memory.ownership(key)
             && disk.admits(key, entry, Demand { ownership, requests: 1 }, Occasion::Hit)
         {
-            disk.offer(*key, entry.clone(), ownership, Occasion::Hit);
+            disk.offer(*key, entry, ownership, Occasion::Hit);
         }
     }
 

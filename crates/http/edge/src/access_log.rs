@@ -31,10 +31,19 @@ pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
     let is_json = request.site().logging.as_ref().is_some_and(|it| it.format == LogFormat::Json);
     let viewer = request.viewer.filter(|_| is_json || stream.is_some());
     let country = viewer.and_then(|viewer| edge.ports.countries.of(viewer.address()));
-    let told = |name: &HeaderName| {
-        if name == REFERER { referer(request) } else { request.headers.get(name).cloned() }
+    let [cookie, _, user_agent, forwarded_for, accept, accept_encoding] = &TOLD;
+    let has_cookies = request.site().logging.as_ref().is_some_and(|it| it.include_cookies);
+    let told = |name: &HeaderName, is_wanted: bool| {
+        (is_wanted || stream.is_some()).then(|| request.headers.get(name).cloned()).flatten()
     };
-    let fields = TOLD.each_ref().map(told);
+    let fields = [
+        told(cookie, has_cookies),
+        referer(request),
+        told(user_agent, true),
+        told(forwarded_for, true),
+        told(accept, false),
+        told(accept_encoding, false),
+    ];
     let has_all = stream
         .as_ref()
         .is_some_and(|log| log.fields.iter().any(|field| field.as_str().starts_with("cs-header")));

@@ -73,27 +73,33 @@ pub(crate) fn complete(
         }
     }
     ask(&mut clue, request);
-    if let Some(obtained) = obtained {
-        let kept = obtained.cached_terms();
-        let storability = obtained.storability(request);
-        let head = obtained.head();
-        let terms = match kept.map_or_else(|| request.terms_by(&storability), Ok) {
-            // The cookie is only an obstacle once a comparison has sent requests to the pass path.
-            Err(Unstorable::Cookie) if is_comparable(request, head) => storability.anonymous,
-            terms => terms,
-        };
-        add(&mut clue, request, head, obtained.body_bytes());
-        clue.shelf_life = match terms {
-            Ok(terms) if storability.anonymous.is_ok() => life(terms, storability.states_lifetime),
-            terms => shelf_life(request, head, terms),
-        };
-        clue.age = obtained.head().age_at(world.host.now());
-        // Those who only joined a fetch add nothing to what is known of the origin.
-        if kept.is_none() && !account.collapsed {
-            // A private URL is worth hashing once it is requested again, which takes the pass path.
-            let is_private = matches!(terms, Err(Unstorable::Private | Unstorable::NoStore));
-            clue.content = content_of(request, obtained, !is_private);
-        }
+    let Some(obtained) = obtained else { return Some(Box::new(clue)) };
+    if let Some(terms) = obtained.cached_terms() {
+        let head = obtained.partial_head();
+        add(&mut clue, request, &head, obtained.body_bytes());
+        let policy = &request.behavior().cache_policy;
+        clue.shelf_life = life(terms, caching::states_lifetime(&head.headers, policy));
+        clue.age = head.age_at(world.host.now());
+        return Some(Box::new(clue));
+    }
+    let storability = obtained.storability(request);
+    let head = obtained.head();
+    let terms = match request.terms_by(&storability) {
+        // The cookie is only an obstacle once a comparison has sent requests to the pass path.
+        Err(Unstorable::Cookie) if is_comparable(request, head) => storability.anonymous,
+        terms => terms,
+    };
+    add(&mut clue, request, head, obtained.body_bytes());
+    clue.shelf_life = match terms {
+        Ok(terms) if storability.anonymous.is_ok() => life(terms, storability.states_lifetime),
+        terms => shelf_life(request, head, terms),
+    };
+    clue.age = head.age_at(world.host.now());
+    // Those who only joined a fetch add nothing to what is known of the origin.
+    if !account.collapsed {
+        // A private URL is worth hashing once it is requested again, which takes the pass path.
+        let is_private = matches!(terms, Err(Unstorable::Private | Unstorable::NoStore));
+        clue.content = content_of(request, obtained, !is_private);
     }
     Some(Box::new(clue))
 }

@@ -4,8 +4,10 @@ mod images;
 
 use std::sync::Arc;
 
+use model::redirect::Location;
 use ports::Account;
 use ports::account::Source;
+use serve::redirect::{self, Caching, Obtained};
 use serve::viewer::{self, Probe, Representation, Unserved};
 use serve::{CacheRequest, Response, image};
 
@@ -38,6 +40,7 @@ pub(crate) fn probe(
         .map(Outcome::Response);
     }
     match viewer::probe(&edge.world, &lookup.request, account) {
+        Probe::Hit(obtained) if followed(edge, lookup, &obtained).is_some() => None,
         Probe::Hit(obtained) => {
             if prefetches(lookup) {
                 prefetch::after_hit(edge, &lookup.request, &obtained);
@@ -74,6 +77,12 @@ pub(crate) async fn fetch(
     }
     match viewer::fetch(world, &lookup.request, lookup.is_polled, account).await {
         Ok(obtained) => {
+            if let Some(location) = followed(edge, lookup, &obtained) {
+                let found = (Obtained::Cached(Box::new(obtained)), location);
+                let follow =
+                    redirect::follow(world, &lookup.request, found, Caching::Allowed, account);
+                return Ok(Outcome::Response(Box::pin(follow).await?));
+            }
             if let Some((transform, failure)) = image_failure {
                 if transform.is_optional() {
                     image::prefetch(world, &lookup.request, &obtained, transform);
@@ -120,6 +129,13 @@ pub(crate) fn last_copy(
 ) -> Option<Response> {
     let copy = viewer::last_copy(&edge.world, request, account)?;
     Some(viewer::respond(&edge.world, request, copy, true, account)).filter(|it| it.status == 200)
+}
+
+/// Where `obtained` leads, if it is a redirect that the site follows.
+#[inline]
+fn followed(edge: &Edge, lookup: &Lookup, obtained: &Representation) -> Option<Location> {
+    let may_follow = obtained.is_redirect() && policy::follow::is_on(lookup.request.shared());
+    may_follow.then(|| redirect::location(&edge.world, &lookup.request, obtained.head()))?
 }
 
 /// An error page is no part of a video, even if its path has a number.

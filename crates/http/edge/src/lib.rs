@@ -10,6 +10,7 @@
 mod html;
 mod refusal;
 mod fixed;
+mod folder;
 mod request;
 mod health;
 mod acme;

@@ -73,7 +73,7 @@ pub(crate) fn answer_options(world: &World, account: &mut Account) -> Response {
 /// How a request reaches the origin.
 enum Transport {
     WebSocket,
-    /// Once, and from this node.
+    /// Once.
     Write,
     /// It may be repeated, and sent through a shield.
     Read,

@@ -170,6 +170,7 @@ fn sentence(failure: Failure) -> &'static str {
         Failure::ServerError => {
             "the origin has just answered this URL with an error: try again later"
         }
+        Failure::Redirect => "the target of the origin's redirect refuses, or keeps redirecting",
         Failure::TimedOut => "the origin timed out",
         Failure::NotCached => "it is not cached",
         Failure::Image(_) => "the image cannot be converted",

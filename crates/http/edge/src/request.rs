@@ -38,6 +38,8 @@ pub(crate) enum Kind {
     /// The image that a viewer's `/_next/image` names, if the origin answers that URL. It only meets
     /// the guards.
     ImageSource,
+    /// The file that a folder names for a viewer's URL, such as `/about.html` for `/about`.
+    FolderTarget,
 }
 
 /// What steps may wait for. The caller decides which of it they do.
@@ -129,6 +131,8 @@ pub(crate) struct RuleEffects {
     pub(crate) variables: Option<Arc<Variables>>,
     /// The index of the rule that has chosen its origin.
     pub(crate) origin: Option<usize>,
+    /// Whether a rule has authenticated it.
+    pub(crate) is_authenticated: bool,
     /// Whether it was authenticated for content that is not shared.
     pub(crate) has_credentials: bool,
     /// Whether it is refused beyond the origin's budget.
@@ -270,7 +274,10 @@ impl ViewerRequest {
         }
         CacheRequest {
             mode: Mode::Collapse,
-            may_pass: matches!(self.kind, Kind::Viewer | Kind::Own | Kind::Fragment),
+            may_pass: matches!(
+                self.kind,
+                Kind::Viewer | Kind::Own | Kind::Fragment | Kind::FolderTarget
+            ),
             hedge_id: None,
             peer: None,
             tier: Tier::Edge,
@@ -295,6 +302,7 @@ impl ViewerRequest {
             dictionary: self.dictionary.clone(),
             accept_stale: wire::exchange::AcceptStale::AlsoOnError,
             miss_limits: self.miss_limits().cloned(),
+            redirected_from: None,
         }
     }
 }

@@ -27,7 +27,7 @@ fn list(steps: &mut impl Steps) {
     steps.pure("redirect", actions::redirect);
     steps.io("error-page", |request, _| request.page.is_some(), actions::error_page);
     steps.io("esi", actions::is_template, actions::esi);
-    steps.needs_map(|behavior| !behavior.response_headers_policy.changes_nothing());
+    steps.needs_map(|behavior| !behavior.response_headers_policy.has_only_security_headers());
     steps.pure("headers", actions::headers);
     steps.needs_map(|behavior| behavior.functions.is_some());
     steps.io("function", |request, _| request.function.is_some(), actions::function);

@@ -50,6 +50,14 @@ pub(crate) fn find(edge: &Edge, request: &ViewerRequest, account: &mut Account) 
     let lookups = Lookups::of(edge, &state);
     let mut matches = match &request.nextjs_url {
         Some(url) => view.matches_through(url, &lookups),
+        None if request.kind == Kind::FolderTarget => {
+            let requested = account.path.as_ref().unwrap_or(view.path);
+            view.guards(
+                requested,
+                &|index| account.rules.as_ref().is_some_and(|it| it.has(index)),
+                &lookups,
+            )
+        }
         None => view.matches(&lookups),
     };
     if request.kind == Kind::ImageSource
@@ -311,6 +319,7 @@ impl Rules {
                 if is_enforced {
                     effects.applied.push(index);
                     effects.identity.extend(identity.headers);
+                    effects.is_authenticated = true;
                     effects.has_credentials |= !method.is_shared();
                     self.set_cookies.extend(identity.set_cookies);
                     self.is_known = true;

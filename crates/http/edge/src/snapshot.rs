@@ -12,7 +12,7 @@ use crate::Edge;
 use crate::functions::FunctionInput;
 use crate::pool::PoolCookie;
 use crate::refusal::Refusal;
-use crate::request::{SentUrl, ViewerRequest};
+use crate::request::{Io, SentUrl, ViewerRequest};
 
 /// A request after its rules.
 pub(crate) struct Snapshot {
@@ -36,7 +36,11 @@ pub(crate) struct Snapshot {
     pub(crate) is_origin_slow: bool,
     /// Set if the viewer's pool has a cookie.
     pub(crate) pool_cookie: Option<Box<PoolCookie>>,
-    /// Set if fragments or a guarded error page may need it.
+    /// Whether a rule has authenticated its viewer.
+    pub(crate) is_authenticated: bool,
+    /// Its final URL, if a folder may answer that.
+    pub(crate) in_folder: Option<Box<Resolved>>,
+    /// Set if fragments, a guarded error page or a folder's target may need it.
     pub(crate) original: Option<Box<Original>>,
     /// Set if the behavior has a function for responses.
     pub(crate) function: Option<Box<FunctionInput>>,
@@ -48,6 +52,7 @@ pub(crate) struct Original {
     pub(crate) headers: RequestHeaders,
     pub(crate) url: SentUrl,
     pub(crate) handshake: Option<Arc<Handshake>>,
+    pub(crate) allowed_io: &'static [Io],
 }
 
 impl Snapshot {
@@ -58,12 +63,15 @@ impl Snapshot {
         let has_fallback = behavior.fallback_page.is_some()
             && request.is_cacheable_method()
             && request.chosen_origin().is_none_or(|id| id == behavior.target_origin_id);
+        let has_further_requests =
+            behavior.esi || policy::folder::is_used_by(request.site()) || may_guard_page(request);
         let copy = |viewer| {
             Box::new(Original {
                 viewer,
                 headers: request.headers.clone(),
                 url: request.sent.clone(),
                 handshake: request.handshake.clone(),
+                allowed_io: request.allowed_io,
             })
         };
         Snapshot {
@@ -84,7 +92,9 @@ impl Snapshot {
             page: None,
             is_origin_slow: false,
             pool_cookie: None,
-            original: request.viewer.filter(|_| behavior.esi || may_guard_page(request)).map(copy),
+            is_authenticated: request.rule_effects.as_ref().is_some_and(|it| it.is_authenticated),
+            in_folder: None,
+            original: request.viewer.filter(|_| has_further_requests).map(copy),
             function: FunctionInput::of(edge, request, account),
         }
     }

@@ -1,6 +1,7 @@
 //! The one list of steps that decides what becomes of a request.
 
 mod actions;
+mod folder;
 mod image_guards;
 mod page_credentials;
 
@@ -13,14 +14,19 @@ use ports::Account;
 use crate::Edge;
 use crate::decision::Decision;
 use crate::image::{ImagePlan, Source};
-use crate::request::Kind::{self, ErrorPage, Fragment, ImageSource, Own, Prefetch, Viewer};
+use crate::request::Kind::{
+    self, ErrorPage, FolderTarget, Fragment, ImageSource, Own, Prefetch, Viewer,
+};
 use crate::request::ViewerRequest;
 use crate::rules::{Found, Rules};
 use crate::snapshot::Snapshot;
 
 /// The kinds that meet the guards of their path.
-const GUARDED: &[Kind] = &[Viewer, Own, Fragment, ImageSource];
-const GUARDED_AND_PAGES: &[Kind] = &[Viewer, Own, Fragment, ErrorPage, ImageSource];
+const GUARDED: &[Kind] = &[Viewer, Own, Fragment, ImageSource, FolderTarget];
+const GUARDED_AND_PAGES: &[Kind] = &[Viewer, Own, Fragment, ErrorPage, ImageSource, FolderTarget];
+/// Those that go on to the cache or the origin as the viewer's own requests.
+const FETCHED: &[Kind] = &[Viewer, Own, Fragment, FolderTarget];
+const FETCHED_AND_PREFETCHED: &[Kind] = &[Viewer, Own, Fragment, Prefetch, FolderTarget];
 
 /// The steps in their order, each with the kinds of requests for which it runs. The first one that
 /// decides is the last. They are calls and not a table, so that the compiler can inline them.
@@ -47,23 +53,24 @@ fn list(steps: &mut impl Steps) -> Stop {
     steps.pure("headers", GUARDED_AND_PAGES, actions::headers)?;
     steps.io("function", GUARDED, actions::has_function, actions::function)?;
     steps.pure("admitted", &[ImageSource], actions::admitted)?;
-    steps.pure("origin", &[Viewer, Own, Fragment], actions::origin)?;
+    steps.pure("folder", &[Viewer, Own, Fragment, ErrorPage, FolderTarget], actions::folder)?;
+    steps.pure("origin", FETCHED, actions::origin)?;
     steps.pure("pool", &[Viewer, Own, Fragment], actions::pool)?;
     steps.pure("dictionary", &[Viewer, Own, Fragment], actions::dictionary)?;
     steps.pure("websocket", &[Viewer], actions::websocket)?;
     steps.pure("write", &[Viewer, Fragment], actions::write)?;
     steps.pure("image-cookies", &[Viewer, Own], actions::image_cookies)?;
-    steps.pure("bypass", &[Viewer, Own, Fragment, Prefetch], actions::bypass)?;
-    steps.pure("cache-policy", &[Viewer, Own, Fragment, Prefetch], actions::cache_policy)?;
+    steps.pure("bypass", FETCHED_AND_PREFETCHED, actions::bypass)?;
+    steps.pure("cache-policy", FETCHED_AND_PREFETCHED, actions::cache_policy)?;
     steps.pure("image", &[Viewer, Own], actions::image)?;
-    steps.pure("other-urls", &[Viewer, Own, Fragment], actions::other_urls)?;
+    steps.pure("other-urls", FETCHED, actions::other_urls)?;
     steps.io(
         "confirm",
-        &[Viewer, Own, Fragment, ErrorPage],
+        &[Viewer, Own, Fragment, ErrorPage, FolderTarget],
         actions::must_confirm,
         actions::confirm,
     )?;
-    steps.pure("key", &[Viewer, Own, Fragment, ErrorPage, Prefetch], actions::key)
+    steps.pure("key", &[Viewer, Own, Fragment, ErrorPage, Prefetch, FolderTarget], actions::key)
 }
 
 /// What the steps of one request work on.
@@ -71,7 +78,7 @@ pub(crate) struct Context<'a> {
     edge: &'a Arc<Edge>,
     request: &'a mut ViewerRequest,
     account: &'a mut Account,
-    /// For an error page: the request whose response it replaces.
+    /// For an error page or a folder's target: the request whose response it replaces.
     pub(crate) parent: Option<&'a Snapshot>,
     progress: &'a mut Progress,
 }
@@ -125,7 +132,14 @@ impl<'a> Context<'a> {
         let kind = self.request.kind;
         let skipped = self.progress.begun;
         let is_recorded = self.account.record.is_some();
-        let stop = list(&mut Run { cx: self, kind, skipped, reached: 0, is_recorded });
+        let mut run = Run { cx: self, kind, skipped, reached: 0, is_recorded };
+        let stop = match (kind, skipped, is_recorded) {
+            // The same call with constants, for which the compiler removes each step's checks.
+            (Viewer, 0, false) => {
+                list(&mut Run { kind: Viewer, skipped: 0, is_recorded: false, ..run })
+            }
+            _ => list(&mut run),
+        };
         let decision = stop.break_value().expect("the last step decides for every kind of request");
         decision.map(|decision| self.explained(decision))
     }
@@ -212,8 +226,8 @@ mod tests {
     }
 
     fn row(name: &str, kinds: &[Kind]) -> String {
-        let all = [Viewer, Own, Fragment, ErrorPage, Prefetch, ImageSource];
-        let all = all.into_iter().zip("VOFEPS".chars());
+        let all = [Viewer, Own, Fragment, ErrorPage, Prefetch, ImageSource, FolderTarget];
+        let all = all.into_iter().zip("VOFEPST".chars());
         let letters = all.filter(|(kind, _)| kinds.contains(kind)).map(|(_, letter)| letter);
         format!("| `{name}` {}", String::from_iter(letters))
     }

@@ -5,12 +5,18 @@
 //! by Little's law. If fewer requests take just as long, the origin is merely slow, and the ceiling
 //! is doubled.
 //!
-//! Nodes do not coordinate. Their ceilings are powers of two, so that they arrive at the same one.
+//! Nodes report their load to one of them, which finds a [`MeshLimit`] by the same rules and divides
+//! it. Without a share of that, a node has a limit of its own. Ceilings are powers of two, so that
+//! such nodes arrive at the same one.
+
+mod mesh;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use model::Moment;
+
+pub use mesh::{Load, MeshLimit, REPORT_INTERVAL, Share};
 
 /// A response that begins sooner has not been in any queue that matters.
 pub const PROMPT: Duration = Duration::from_millis(100);
@@ -37,6 +43,10 @@ const OVERTAKEN_MAX: f64 = 0.15;
 const CONFIDENCE_MAX: u32 = 6;
 /// A limit ends after this time in which it was not reached, or nothing was answered.
 const LIFETIME: Duration = Duration::from_secs(30);
+/// A node that has not reported for so long has no requests, or is not heard.
+const SILENCE: Duration = Duration::from_secs(2);
+/// The ended requests, and the pending ones, that a report lists.
+const REPORTED_MAX: usize = 128;
 
 /// The limit of one node at one origin.
 #[derive(Debug, Default)]
@@ -44,6 +54,25 @@ pub struct AdaptiveLimit {
     /// The requests that await their response, oldest first, without long polls.
     pending: VecDeque<Request>,
     next_id: u64,
+    estimator: Estimator,
+    /// The last answer to a report, and its time.
+    share: Option<(Share, Moment)>,
+    /// The slow requests that have ended since the last report.
+    unreported: VecDeque<Ended>,
+}
+
+/// A request that is no longer pending.
+#[derive(Clone, Copy, Debug)]
+struct Ended {
+    sent_at: Moment,
+    ended_at: Moment,
+    /// Whether its latency says anything about the load.
+    is_sample: bool,
+}
+
+/// Finds a limit from the responses of an origin.
+#[derive(Debug, Default)]
+struct Estimator {
     window: VecDeque<Sample>,
     /// The lowest latency lately, and its time.
     lowest: Option<(f64, Moment)>,
@@ -68,6 +97,8 @@ struct Sample {
     concurrency: f64,
     /// Those of them that it has overtaken.
     overtaken: f64,
+    /// The nodes that share the limit. Each may exceed it by one request, since shares are rounded.
+    nodes: f64,
 }
 
 /// A latency that has risen with the concurrency.
@@ -94,19 +125,21 @@ struct Overload {
 impl AdaptiveLimit {
     /// The limit, while there is one.
     pub fn limit(&self, now: Moment) -> Option<usize> {
-        self.overload.as_ref().filter(|it| it.lasts(now)).map(|it| it.limit.ceil() as usize)
+        match self.share {
+            Some((Share::Of(share), at)) if now.since(at) < LIFETIME => Some(share as usize),
+            Some((Share::NoLimit, at)) if now.since(at) < SILENCE => None,
+            Some(_) | None => Some(self.estimator.limit(now)?.ceil() as usize),
+        }
     }
 
     /// Admits a request, unless the limit is reached.
     pub fn admit(&mut self, now: Moment) -> Option<Request> {
-        self.overload.take_if(|it| !it.lasts(now));
-        if let Some(ceiling) = self.overload.as_ref().map(|it| it.ceiling) {
-            self.forget_long_polls(now, ceiling.max(self.median().latency));
+        self.estimator.overload.take_if(|it| !it.lasts(now));
+        if let Some(ceiling) = self.estimator.overload.as_ref().map(|it| it.ceiling) {
+            self.forget_long_polls(now, ceiling.max(self.estimator.median().latency));
         }
-        if let Some(overload) = &mut self.overload
-            && self.pending.len() as f64 >= overload.limit
-        {
-            overload.reached_at = now;
+        if self.limit(now).is_some_and(|limit| self.pending.len() >= limit) {
+            self.estimator.note_reached(now);
             return None;
         }
         let request =
@@ -117,48 +150,63 @@ impl AdaptiveLimit {
     }
 
     /// Ends a request whose latency says nothing about the load.
-    pub fn forget(&mut self, request: Request) {
-        self.remove(request);
+    pub fn forget(&mut self, now: Moment, request: Request) {
+        self.remove(now, request, false);
     }
 
     /// Ends a request whose response has begun.
     pub fn answered(&mut self, now: Moment, request: Request) {
-        let Some(overtaken) = self.remove(request) else { return };
+        let Some(overtaken) = self.remove(now, request, true) else { return };
         let latency = now.since(request.sent_at);
         if latency < PROMPT {
             return;
         }
-        self.window.truncate(WINDOW - 1);
-        self.window.push_front(Sample {
+        let sample = Sample {
             id: request.id,
             latency: latency.as_secs_f64(),
             concurrency: request.concurrency as f64,
             overtaken: overtaken as f64,
-        });
-        let median = self.median();
-        self.forget_long_polls(now, median.latency);
-        self.lowest.take_if(|(it, at)| median.latency <= *it || now.since(*at) > LIFETIME);
-        let (lowest, _) = *self.lowest.get_or_insert((median.latency, now));
-        let is_rising = self.trend.get_or_insert(Trend::new(median)).note(median);
-        if self.overload.is_none() && is_rising && self.is_from_queue(median) {
-            self.overload = Some(Overload::new(now, lowest));
-        }
-        if let Some(overload) = &mut self.overload {
-            overload.answered_at = now;
-            overload.adapt(median, self.next_id);
-        }
+            nodes: 1.0,
+        };
+        self.estimator.note(now, sample, self.next_id);
+        self.forget_long_polls(now, self.estimator.median().latency);
+    }
+
+    /// What to report, with so many requests `waiting`; `None` while all responses are prompt.
+    pub fn take_load(&mut self, now: Moment, waiting: u32) -> Option<Load> {
+        let has_late = self.pending.front().is_some_and(|it| now.since(it.sent_at) >= PROMPT);
+        let age_ms = |moment: Moment| now.since(moment).as_millis() as u32;
+        (has_late || waiting > 0 || !self.unreported.is_empty()).then(|| Load {
+            clock_ms: now.since_start().as_millis() as u64,
+            pending: self.pending.len() as u32,
+            waiting,
+            oldest_ms: self
+                .pending
+                .iter()
+                .take(REPORTED_MAX)
+                .map(|it| age_ms(it.sent_at))
+                .collect(),
+            ended_ms: Vec::from_iter(
+                self.unreported
+                    .drain(..)
+                    .map(|it| ([it.sent_at, it.ended_at].map(age_ms), it.is_sample)),
+            ),
+        })
+    }
+
+    /// Takes the answer to a report; `None` if this node is to go by its own limit.
+    pub fn set_share(&mut self, now: Moment, share: Option<Share>) {
+        self.share = share.map(|share| (share, now));
     }
 
     /// Returns the number of older requests.
-    fn remove(&mut self, request: Request) -> Option<usize> {
+    fn remove(&mut self, now: Moment, request: Request, is_sample: bool) -> Option<usize> {
         let at = self.pending.binary_search_by_key(&request.id, |it| it.id).ok()?;
+        if now.since(request.sent_at) >= PROMPT {
+            self.unreported.drain(..self.unreported.len().saturating_sub(REPORTED_MAX - 1));
+            self.unreported.push_back(Ended { sent_at: request.sent_at, ended_at: now, is_sample });
+        }
         self.pending.remove(at).map(|_| at)
-    }
-
-    fn median(&self) -> Sample {
-        let mut samples = Vec::from_iter(&self.window);
-        samples.sort_by(|one, other| one.latency.total_cmp(&other.latency));
-        *samples[(samples.len() - 1) / 2]
     }
 
     /// Requests that are much older than those being answered wait for something else.
@@ -167,6 +215,41 @@ impl AdaptiveLimit {
         while self.pending.front().is_some_and(|it| now.since(it.sent_at) > age_max) {
             self.pending.pop_front();
         }
+    }
+}
+
+impl Estimator {
+    fn limit(&self, now: Moment) -> Option<f64> {
+        self.overload.as_ref().filter(|it| it.lasts(now)).map(|it| it.limit)
+    }
+
+    fn note_reached(&mut self, now: Moment) {
+        if let Some(overload) = &mut self.overload {
+            overload.reached_at = now;
+        }
+    }
+
+    /// Learns from `sample`. Requests from `next_id` on are sent under the limit that results.
+    fn note(&mut self, now: Moment, sample: Sample, next_id: u64) {
+        self.window.truncate(WINDOW - 1);
+        self.window.push_front(sample);
+        let median = self.median();
+        self.lowest.take_if(|(it, at)| median.latency <= *it || now.since(*at) > LIFETIME);
+        let (lowest, _) = *self.lowest.get_or_insert((median.latency, now));
+        let is_rising = self.trend.get_or_insert(Trend::new(median)).note(median);
+        if self.overload.is_none() && is_rising && self.is_from_queue(median) {
+            self.overload = Some(Overload::new(now, lowest));
+        }
+        if let Some(overload) = &mut self.overload {
+            overload.answered_at = now;
+            overload.adapt(median, next_id);
+        }
+    }
+
+    fn median(&self) -> Sample {
+        let mut samples = Vec::from_iter(&self.window);
+        samples.sort_by(|one, other| one.latency.total_cmp(&other.latency));
+        *samples[(samples.len() - 1) / 2]
     }
 
     fn is_from_queue(&self, median: Sample) -> bool {
@@ -231,6 +314,8 @@ impl Overload {
                 }
                 self.limit = self.limit.max(sample.concurrency * factor.clamp(SAME, 2.0));
             }
+            // The lower limit has not taken effect at all nodes yet.
+            Some(_) if sample.concurrency > self.limit * SAME + sample.nodes => {}
             // Fewer requests have taken just as long.
             Some((before, _))
                 if self.confidence == 0

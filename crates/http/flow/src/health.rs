@@ -18,6 +18,10 @@ pub const SETTLED: Duration = Duration::from_secs(5);
 const LATELY: Duration = Duration::from_secs(30);
 /// An origin fails if at least one of this many requests fails.
 const ONE_IN: f64 = 4.0;
+/// The failures from which an outage is a problem: more than the attempts of one request.
+const FAILED_MIN: u64 = 4;
+/// The same for an origin with health checks, which come seconds apart.
+const CHECKS_FAILED_MIN: u64 = 2;
 /// The weight of a count after one more review. Half of it is forgotten after three.
 const FADING: f64 = 0.8;
 
@@ -79,9 +83,15 @@ impl Health {
         self.outage.is_some()
     }
 
-    /// Since when it fails, if a request has failed lately. Where nobody asks, nobody knows.
-    pub fn failing_since(&self, now: Moment) -> Option<Moment> {
-        let outage = self.outage.filter(|outage| now.since(outage.last_failed) < LATELY);
+    /// Since when it fails, if enough requests have failed to tell an operator, and one of them
+    /// lately. Where nobody asks, nobody knows.
+    pub fn failing_since(&self, now: Moment, is_checked: bool) -> Option<Moment> {
+        let failed_min = if is_checked { CHECKS_FAILED_MIN } else { FAILED_MIN };
+        let outage = self.outage.filter(|it| {
+            let are_many =
+                it.failed >= failed_min && it.failed as f64 * ONE_IN >= it.requests as f64;
+            are_many && now.since(it.last_failed) < LATELY
+        });
         outage.map(|outage| outage.began)
     }
 
@@ -142,6 +152,17 @@ mod tests {
     fn an_outage_is_two_changes_however_many_requests_fail() {
         let outage = [(100, 0); 9].into_iter().chain([(100, 100); 60]).chain([(100, 0); 60]);
         assert_eq!(changes(outage), [(10, fails(100, 100)), (74, works(6_500, 5_900, 59))]);
+    }
+
+    #[test]
+    fn attempts_of_one_request_are_no_problem_for_an_operator() {
+        let mut health = Health::default();
+        let shown = (0..5).map(|second| {
+            let now = Moment::at(Duration::from_secs(second));
+            health.review(now, Tally { requests: 1, failed: 1, ends_well: false });
+            health.failing_since(now, false).is_some()
+        });
+        assert!(shown.eq([false, false, false, true, true]));
     }
 
     #[test]

@@ -24,6 +24,7 @@ pub mod quota;
 mod reloads;
 mod reachability;
 pub mod nearest;
+pub mod ways;
 pub mod health;
 pub mod rate_limit;
 pub mod origin_budget;

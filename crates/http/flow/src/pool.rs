@@ -2,11 +2,17 @@
 //!
 //! Members that work come before backups, and those before members that fail: if all fail, one is
 //! asked anyway. Among equals, the one with the fewest requests in progress for its weight is
-//! chosen, and ties are broken by weight, as by nginx's `least_conn`.
+//! chosen, and ties are broken by weight, as by nginx's `least_conn`. If the pool prefers near members,
+//! those with a much longer [`Delay`] are no equals.
+
+mod delay;
 
 use std::time::Duration;
 
 use crate::breaker::Admission;
+use crate::nearest::is_much_faster;
+
+pub use delay::Delay;
 
 /// How long a member that passes its health checks again takes to reach its full weight.
 const SLOW_START: Duration = Duration::from_secs(10);
@@ -30,6 +36,8 @@ pub struct Member {
     pub under_way: u32,
     /// How long ago it began to pass its health checks again, if it has failed any.
     pub recovered: Option<Duration>,
+    /// What its distance and its load add to a request; zero unless the pool prefers near members.
+    pub delay: Duration,
 }
 
 /// What a request brings to the choice.
@@ -38,7 +46,7 @@ pub enum Affinity {
     /// Nothing.
     None,
     /// The mark of its viewer's member, and a hash of the viewer. If that member fails, all nodes
-    /// choose the same other one by the hash.
+    /// choose the same other one by the hash, among those that are near them.
     Member(u64, u64),
 }
 
@@ -50,9 +58,14 @@ pub fn choose(members: &[Member], affinity: Affinity, random: u64) -> Option<usi
         return Some(at);
     }
     let open = members.iter().enumerate().filter(|(_, member)| !member.is_drained);
+    // During its slow start, a near member keeps only a growing share of requests from far ones.
+    let is_starting = |member: &Member| random % 100 >= member.started_percent();
+    let ranked = open.clone().map(|(_, it)| (it.rank(), is_starting(it), it.delay));
+    let (.., shortest) = ranked.min()?;
+    let is_far = |member: &Member| is_much_faster(shortest, member.delay);
     let key = |member: &Member| match affinity {
-        Affinity::None => (member.rank(), member.load(), member.draw(random)),
-        Affinity::Member(_, viewer) => (member.rank(), 0, member.draw(viewer)),
+        Affinity::None => (member.rank(), is_far(member), member.load(), member.draw(random)),
+        Affinity::Member(_, viewer) => (member.rank(), is_far(member), 0, member.draw(viewer)),
     };
     open.min_by_key(|(_, member)| key(member)).map(|(at, _)| at)
 }
@@ -82,9 +95,12 @@ impl Member {
 
     /// In hundredths.
     fn present_weight(&self) -> u64 {
+        u64::from(self.weight.max(1)) * self.started_percent().max(1)
+    }
+
+    fn started_percent(&self) -> u64 {
         let since = self.recovered.unwrap_or(SLOW_START).min(SLOW_START);
-        let percent = (since.as_millis() * 100 / SLOW_START.as_millis()) as u64;
-        u64::from(self.weight.max(1)) * percent.max(1)
+        (since.as_millis() * 100 / SLOW_START.as_millis()) as u64
     }
 
     fn load(&self) -> u64 {
@@ -120,6 +136,7 @@ mod tests {
             is_down: false,
             under_way: 0,
             recovered: None,
+            delay: Duration::ZERO,
         })
     }
 
@@ -165,6 +182,18 @@ mod tests {
             members[0].recovered = Some(Duration::from_millis(millis));
             assert_eq!(shares(&members)[0], expected, "{millis} ms");
         }
+    }
+
+    #[test]
+    fn near_member_gets_the_viewers_of_a_dead_one_and_returns_gradually() {
+        let mut members = pool([1, 1, 1]);
+        members[2].delay = Duration::from_millis(150);
+        members[0].admission = DOWN;
+        members[0].is_down = true;
+        let moved = |viewer| choose(&members, Affinity::Member(members[0].mark, viewer), 0);
+        assert!((0..99).all(|viewer| moved(viewer) == Some(1)));
+        members[1].recovered = Some(Duration::from_secs(2));
+        assert_eq!(shares(&members), [0, 30, 70]);
     }
 
     #[test]

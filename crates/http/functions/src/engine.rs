@@ -103,7 +103,10 @@ impl Drop for Engine {
 impl ports::Functions for Engine {
     fn call(&self, call: FunctionCall) -> BoxFuture<'static, Result<String, FunctionFault>> {
         if let Some(known) = self.shared.memory.find(&call) {
-            self.shared.note(&call.function, |record| record.counts.calls += 1);
+            self.shared.note(&call.function, |record| {
+                record.counts.calls += 1;
+                record.succeed();
+            });
             return ready(Ok(known)).boxed();
         }
         self.started.get_or_init(|| start(&self.shared));

@@ -240,6 +240,26 @@ async fn a_failure_costs_others_nothing() {
 }
 
 #[tokio::test]
+async fn remembered_results_end_a_failure() {
+    let engine = Engine::default();
+    let [good, bad] = ["return 1", "throw 1"].map(|code| {
+        let code = format!("function handler(event) {{ {code}; }}");
+        FunctionCall { request: "{}".into(), ..call(&code, &json!({ "request": {} })) }
+    });
+    let bad = FunctionCall { query: None, ..bad };
+    engine.call(good.clone()).await.unwrap();
+    assert!(engine.remembers(&good));
+    for _ in 0..5 {
+        assert!(engine.call(bad.clone()).await.is_err());
+    }
+    assert_eq!(engine.failing().len(), 1);
+    for _ in 0..100 {
+        engine.call(good.clone()).await.unwrap();
+    }
+    assert!(engine.failing().is_empty());
+}
+
+#[tokio::test]
 async fn a_function_that_cannot_be_stopped_in_time_rests() {
     let engine = Engine::default();
     let event = json!({ "request": {} });

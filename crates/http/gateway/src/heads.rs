@@ -80,14 +80,14 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
     };
     let delimiter = response::delimiter(method, Version::HTTP_2, status, &body);
     let headers = match headers {
-        Headers::Patched(head) if response::is_settled(&head, status, delimiter) => head.unpack(),
-        headers => settled(headers.into_map(), method, status, &body, delimiter),
+        Headers::Patched(ref head) if response::is_settled(head, status, delimiter) => headers,
+        headers => settled(headers.into_map(), method, status, &body, delimiter).into(),
     };
     let body = match delimiter {
         Delimiter::NoBody => Body::Empty,
         Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => body,
     };
-    serve::Response { status, headers: headers.into(), body, delivery }
+    serve::Response { status, headers, body, delivery }
 }
 
 fn settled(

@@ -15,6 +15,8 @@ mod deferral;
 mod exchange;
 mod exchanges;
 pub(crate) mod frames;
+pub(crate) mod header_blocks;
+mod hpack;
 mod inbound;
 mod intake;
 mod outflow;

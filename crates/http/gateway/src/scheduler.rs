@@ -14,16 +14,18 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::{Context, Poll, Wake, Waker};
 
-use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use http_core::lock;
+use model::fields::Common;
 use model::limits::streams::VIEWER_STREAMS_MAX;
+use serve::Headers;
 use tokio::time::Instant;
 
 use crate::priority::{Priority, URGENCIES, Update, has_prefix};
 use share::MinimumShare;
 
 static PRIORITY: HeaderName = HeaderName::from_static("priority");
+const CONTENT_TYPE: Common = Common::named("content-type");
 /// Bytes of one turn.
 const QUANTUM: u64 = 32 * 1024;
 /// The same for images, and for what is not incremental. Most then arrive whole, one after another,
@@ -112,9 +114,9 @@ impl Scheduler {
         self: &Arc<Self>,
         stream: u64,
         field: Option<HeaderValue>,
-        response: &HeaderMap,
+        response: &Headers,
     ) -> Scheduled {
-        let content_type = response.get(CONTENT_TYPE).cloned();
+        let content_type = response.get(CONTENT_TYPE);
         Scheduled {
             scheduler: self.clone(),
             stream,

@@ -28,6 +28,7 @@ mod connections;
 mod exchanges;
 mod frames;
 mod handover;
+mod header_blocks;
 mod http2;
 mod http3;
 mod layers;

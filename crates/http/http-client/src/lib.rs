@@ -1,6 +1,8 @@
 //! A small HTTP/1.1 client: one request for each connection, with a timeout, and the whole body in
 //! memory up to a limit.
 
+pub mod endpoint;
+
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;

@@ -4,12 +4,14 @@ use model::origin::OriginHttpVersion;
 use model::{NodeName, Origin};
 use wire::origins::Endpoint;
 
-/// What a lane's connections are for. The two are counted apart: WebSockets stay open for long, and
+/// What a lane's connections are for. Each kind is counted apart: WebSockets stay open for long, and
 /// must not keep fetches waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// One request after another.
     Fetches,
+    /// The same for the target of a redirect, which is not shown the node's certificate.
+    Redirects,
     /// One WebSocket each, so that none is ever idle.
     WebSockets,
 }
@@ -25,6 +27,8 @@ pub(crate) struct Destination {
     pub(crate) version: OriginHttpVersion,
     /// The authorities in the origin's settings, if it uses TLS.
     pub(crate) roots: Option<String>,
+    /// Whether it gets no client certificate.
+    pub(crate) is_anonymous: bool,
 }
 
 impl Destination {
@@ -36,6 +40,7 @@ impl Destination {
             tls,
             version: Destination::version(origin, purpose),
             roots: origin.roots.clone().filter(|_| tls),
+            is_anonymous: purpose == Purpose::Redirects,
         }
     }
 
@@ -58,7 +63,7 @@ impl Destination {
     /// WebSockets are asked for with HTTP/1.1, which every server of them supports.
     pub(crate) fn version(origin: &Origin, purpose: Purpose) -> OriginHttpVersion {
         match purpose {
-            Purpose::Fetches => origin.http_version,
+            Purpose::Fetches | Purpose::Redirects => origin.http_version,
             Purpose::WebSockets => OriginHttpVersion::Http1,
         }
     }

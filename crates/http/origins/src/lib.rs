@@ -146,7 +146,11 @@ impl Outbound {
             site,
             connection,
         } = request;
-        let purpose = if websocket.is_some() { Purpose::WebSockets } else { Purpose::Fetches };
+        let purpose = match (&websocket, &headers.base().metadata.redirect_target) {
+            (Some(_), _) => Purpose::WebSockets,
+            (None, Some(_)) => Purpose::Redirects,
+            (None, None) => Purpose::Fetches,
+        };
         let lane = self.pool.lane(origin, tls, purpose);
         let tls_name = if tls { origin.tls_name(&host.host) } else { host.host.clone() };
         let is_write = !method.is_safe();

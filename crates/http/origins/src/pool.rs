@@ -75,7 +75,7 @@ impl Pool {
 
     fn lane_to(&self, origin: &Origin, tls: bool, purpose: Purpose) -> Lane {
         let by_viewer_max = match purpose {
-            Purpose::Fetches => self.by_viewer_max,
+            Purpose::Fetches | Purpose::Redirects => self.by_viewer_max,
             // `serve` has already counted those of each viewer.
             Purpose::WebSockets => usize::MAX,
         };
@@ -146,7 +146,7 @@ impl Pool {
 
 fn slots(origin: &Origin, purpose: Purpose) -> usize {
     let max = match purpose {
-        Purpose::Fetches => origin.connections_max,
+        Purpose::Fetches | Purpose::Redirects => origin.connections_max,
         Purpose::WebSockets => origin.websockets_max().unwrap_or(u32::MAX),
     };
     let slots = usize::try_from(max).unwrap_or(Semaphore::MAX_PERMITS);

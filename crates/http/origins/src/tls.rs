@@ -36,8 +36,8 @@ pub(crate) struct Tls {
     client_certificate: Option<Arc<dyn ResolvesClientCert>>,
 }
 
-/// What the settings depend on: name, authorities, and whether for HTTP/2.
-type Kind = (String, Option<String>, bool);
+/// What the settings depend on: name, authorities, whether for HTTP/2, and whether anonymous.
+type Kind = (String, Option<String>, bool, bool);
 
 impl Tls {
     /// Shows `certificate` to origins that ask for one.
@@ -65,7 +65,7 @@ impl Tls {
 
     async fn settings(&self, to: &Destination) -> Result<Arc<ClientConfig>, String> {
         let has_http2 = to.version == OriginHttpVersion::Http2;
-        let kind = (to.name.clone(), to.roots.clone(), has_http2);
+        let kind = (to.name.clone(), to.roots.clone(), has_http2, to.is_anonymous);
         if let Some(config) = lock(&self.settings).get(&kind) {
             return Ok(Arc::clone(config));
         }
@@ -79,7 +79,7 @@ impl Tls {
         let algorithms = provider().signature_verification_algorithms;
         let name = server_name(if to.has_address() { &to.name } else { "localhost" })?;
         let trust = Trust { name, authorities, known: own, algorithms };
-        let config = Arc::new(self.config(trust, has_http2));
+        let config = Arc::new(self.config(trust, to));
         let mut kept = lock(&self.settings);
         if kept.len() >= ORIGIN_TLS_SETTINGS_MAX {
             kept.clear();
@@ -88,13 +88,14 @@ impl Tls {
         Ok(config)
     }
 
-    fn config(&self, trust: Trust, has_http2: bool) -> ClientConfig {
+    fn config(&self, trust: Trust, to: &Destination) -> ClientConfig {
+        let has_http2 = to.version == OriginHttpVersion::Http2;
         let builder = ClientConfig::builder_with_provider(Arc::new(provider()))
             .with_safe_default_protocol_versions()
             .expect("the provider has ciphers for both versions")
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(trust));
-        let mut config = match &self.client_certificate {
+        let mut config = match self.client_certificate.as_ref().filter(|_| !to.is_anonymous) {
             Some(certificate) => builder.with_client_cert_resolver(certificate.clone()),
             None => builder.with_no_client_auth(),
         };
@@ -122,6 +123,7 @@ pub async fn secure_operator(
         tls: true,
         version: OriginHttpVersion::Http1,
         roots: authorities,
+        is_anonymous: true,
     };
     let host = Host::parse(host).map_err(|invalid| invalid.to_string())?;
     Tls::default().secure(tcp, &to, &host).await

@@ -1,10 +1,10 @@
 //! Countries by address: a table of prefixes, of which the longest that contains an address wins.
 //!
-//! Two prefixes are either nested or disjoint. So the table is turned once into a sorted list of
+//! Any two rows are either nested or disjoint, as prefixes are. So the table is turned once into a sorted list of
 //! the addresses at which the country changes; a look-up is a binary search in it and allocates
 //! nothing. An IPv4 address in IPv6 form counts as IPv4.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use model::{Country, Prefix};
 
@@ -18,8 +18,9 @@ pub struct CountryTable {
 /// A row of a country table.
 #[derive(Clone, Copy, Debug)]
 pub struct CountryRow {
-    /// The addresses.
-    pub prefix: Prefix,
+    /// Its first and last address, of one family.
+    pub first: IpAddr,
+    pub last: IpAddr,
     /// Their country.
     pub country: Country,
     /// Its line in the file.
@@ -35,13 +36,28 @@ pub struct CountryConflict {
     pub second: usize,
 }
 
+impl CountryRow {
+    /// The row for the addresses of `prefix`.
+    pub fn of_prefix(prefix: Prefix, country: Country, line: usize) -> CountryRow {
+        let last = *prefix.range().end();
+        let last = match prefix.is_ipv4() {
+            true => Ipv4Addr::from_bits(last as u32).into(),
+            false => Ipv6Addr::from_bits(last).into(),
+        };
+        CountryRow { first: prefix.address(), last, country, line }
+    }
+}
+
 impl CountryTable {
     /// The table of `rows`, which may be in any order.
     pub fn new(rows: Vec<CountryRow>) -> Result<CountryTable, CountryConflict> {
         let (mut v4, mut v6) = (Vec::new(), Vec::new());
-        for CountryRow { prefix, country, line } in rows {
-            let steps = if prefix.is_ipv4() { &mut v4 } else { &mut v6 };
-            let (first, last) = prefix.range().into_inner();
+        for CountryRow { first, last, country, line } in rows {
+            let steps = if first.is_ipv4() { &mut v4 } else { &mut v6 };
+            let [first, last] = [first, last].map(|address| match address {
+                IpAddr::V4(address) => address.to_bits().into(),
+                IpAddr::V6(address) => address.to_bits(),
+            });
             steps.push(Entry { first, last, country, line });
         }
         Ok(CountryTable { v4: Steps::lay(v4)?, v6: Steps::lay(v6)? })
@@ -157,8 +173,11 @@ mod tests {
     fn rows(lines: &str) -> Vec<CountryRow> {
         let row = |(text, line): (&str, usize)| {
             let (prefix, country) = text.split_once(',').unwrap();
-            let (prefix, country) = (prefix.to_owned().try_into(), Country::parse(country));
-            CountryRow { prefix: prefix.unwrap(), country: country.unwrap(), line }
+            CountryRow::of_prefix(
+                Prefix::parse(prefix).unwrap(),
+                Country::parse(country).unwrap(),
+                line,
+            )
         };
         lines.lines().zip(1..).map(row).collect()
     }

@@ -90,8 +90,8 @@ pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut RequestHeaders)
 }
 
 /// The same, and keeps the fields that the distribution needs whatever the policies say: the
-/// viewer's scheme for an origin that is reached with it, the id of the request, and the unkeyed
-/// headers of rules.
+/// viewer's scheme for an origin that is reached with it, the id of the request, what a folder
+/// needs, and the unkeyed headers of rules.
 pub fn forwarded_within(
     site: &Distribution,
     behavior: &CacheBehavior,
@@ -102,7 +102,12 @@ pub fn forwarded_within(
     }
     let mut origins = site.origins_of(behavior);
     let follows = origins.any(|origin| origin.protocol_policy == OriginProtocolPolicy::MatchViewer);
-    let needed = [follows.then_some(PROTO), site.cloudfront_headers.then_some(REQUEST_ID)];
+    let is_local = site.origins_of(behavior).any(|origin| origin.local().is_some());
+    let needed = [
+        follows.then_some(PROTO),
+        site.cloudfront_headers.then_some(REQUEST_ID),
+        is_local.then_some(model::fields::folder::TARGET),
+    ];
     let of_rules = site.rules.unkeyed_headers().iter().map(|name| name.as_header().clone());
     let names = needed.into_iter().flatten().chain(of_rules);
     let kept = Vec::from_iter(names.filter_map(|name| Some((headers.get(&name)?.clone(), name))));

@@ -3,18 +3,22 @@
 //!
 //! A field without `override` is set only if the response does not have it, or if it was removed.
 
-use http::header::{
-    CONTENT_SECURITY_POLICY, REFERRER_POLICY, STRICT_TRANSPORT_SECURITY, X_CONTENT_TYPE_OPTIONS,
-    X_FRAME_OPTIONS, X_XSS_PROTECTION,
-};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::ResponseHeadersPolicy;
+use model::fields::{Common, Patched};
 use model::policy::response_headers::{
     Framing, ReferrerPolicy, SecurityHeaders, TransportSecurity, XssProtection,
 };
 
 use crate::cors::{self, Asked};
 use crate::timing::{self, Timing};
+
+const CONTENT_SECURITY_POLICY: Common = Common::named("content-security-policy");
+const REFERRER_POLICY: Common = Common::named("referrer-policy");
+const STRICT_TRANSPORT_SECURITY: Common = Common::named("strict-transport-security");
+const X_CONTENT_TYPE_OPTIONS: Common = Common::named("x-content-type-options");
+const X_FRAME_OPTIONS: Common = Common::named("x-frame-options");
+const X_XSS_PROTECTION: Common = Common::named("x-xss-protection");
 
 /// What the policy depends on besides the response.
 #[derive(Clone, Debug)]
@@ -35,9 +39,7 @@ pub fn dress(policy: &ResponseHeadersPolicy, dressing: &Dressing<'_>, headers: &
     }
     secure(&policy.security_headers, headers);
     for custom in &policy.custom_headers {
-        let name = custom.header.as_header().clone();
-        let value = Some(custom.value.as_header().clone());
-        set(headers, Setting { name, value, wins: custom.wins });
+        set(headers, custom.header.as_header(), custom.value.as_header().clone(), custom.wins);
     }
     if let Some(timing) = &dressing.timing {
         timing::tell(timing, headers);
@@ -52,54 +54,55 @@ pub fn protect(policy: &ResponseHeadersPolicy, headers: &mut HeaderMap) {
     secure(&policy.security_headers, headers);
 }
 
-/// A field to set; without a value nothing is changed.
-struct Setting {
-    name: HeaderName,
-    value: Option<HeaderValue>,
-    wins: bool,
+/// Sets the security headers in the head of a hit, as [`dress`] does in a map.
+pub fn secure_hit(security: &SecurityHeaders, head: &mut Patched) {
+    each_security_header(security, &mut |name, value, wins| {
+        if wins || head.get(name).is_none() {
+            head.set_value(name, &value);
+        }
+    });
 }
 
-fn set(headers: &mut HeaderMap, Setting { name, value, wins }: Setting) {
-    if let Some(value) = value.filter(|_| wins || !headers.contains_key(&name)) {
+fn set(headers: &mut HeaderMap, name: &HeaderName, value: HeaderValue, wins: bool) {
+    if wins || !headers.contains_key(name) {
         headers.insert(name, value);
     }
 }
 
 fn secure(security: &SecurityHeaders, headers: &mut HeaderMap) {
-    let plain = |text| Some(HeaderValue::from_static(text));
-    let settings = [
-        security.strict_transport_security.as_ref().map(|given| Setting {
-            name: STRICT_TRANSPORT_SECURITY,
-            value: transport_security(given),
-            wins: given.wins,
-        }),
-        security.content_type_options.map(|given| Setting {
-            name: X_CONTENT_TYPE_OPTIONS,
-            value: plain("nosniff"),
-            wins: given.wins,
-        }),
-        security.frame_options.map(|given| Setting {
-            name: X_FRAME_OPTIONS,
-            value: plain(framing(given.frame_option)),
-            wins: given.wins,
-        }),
-        security.referrer_policy.map(|given| Setting {
-            name: REFERRER_POLICY,
-            value: plain(referrer(given.referrer_policy)),
-            wins: given.wins,
-        }),
-        security.content_security_policy.as_ref().map(|given| Setting {
-            name: CONTENT_SECURITY_POLICY,
-            value: Some(given.content_security_policy.as_header().clone()),
-            wins: given.wins,
-        }),
-        security.xss_protection.as_ref().map(|given| Setting {
-            name: X_XSS_PROTECTION,
-            value: xss(given),
-            wins: given.wins,
-        }),
-    ];
-    settings.into_iter().flatten().for_each(|setting| set(headers, setting));
+    each_security_header(security, &mut |name, value, wins| {
+        set(headers, name.as_header(), value, wins)
+    });
+}
+
+/// Calls `set` with each name and value, and with whether it overrides the response's own.
+fn each_security_header(
+    security: &SecurityHeaders,
+    set: &mut dyn FnMut(Common, HeaderValue, bool),
+) {
+    let plain = HeaderValue::from_static;
+    if let Some(given) = &security.strict_transport_security
+        && let Some(value) = transport_security(given)
+    {
+        set(STRICT_TRANSPORT_SECURITY, value, given.wins);
+    }
+    if let Some(given) = security.content_type_options {
+        set(X_CONTENT_TYPE_OPTIONS, plain("nosniff"), given.wins);
+    }
+    if let Some(given) = security.frame_options {
+        set(X_FRAME_OPTIONS, plain(framing(given.frame_option)), given.wins);
+    }
+    if let Some(given) = security.referrer_policy {
+        set(REFERRER_POLICY, plain(referrer(given.referrer_policy)), given.wins);
+    }
+    if let Some(given) = &security.content_security_policy {
+        set(CONTENT_SECURITY_POLICY, given.content_security_policy.as_header().clone(), given.wins);
+    }
+    if let Some(given) = &security.xss_protection
+        && let Some(value) = xss(given)
+    {
+        set(X_XSS_PROTECTION, value, given.wins);
+    }
 }
 
 const fn framing(option: Framing) -> &'static str {
@@ -113,8 +116,11 @@ const fn framing(option: Framing) -> &'static str {
 fn transport_security(given: &TransportSecurity) -> Option<HeaderValue> {
     let subdomains = if given.include_subdomains { "; includeSubDomains" } else { "" };
     let preload = if given.preload { "; preload" } else { "" };
-    let text = ["max-age=", itoa::Buffer::new().format(given.max_age_seconds), subdomains, preload]
-        .concat();
+    let mut seconds = itoa::Buffer::new();
+    let seconds = seconds.format(given.max_age_seconds);
+    // Without spare capacity, the value needs no second allocation.
+    let bytes = "max-age=".len() + seconds.len() + subdomains.len() + preload.len();
+    let text = String::with_capacity(bytes) + "max-age=" + seconds + subdomains + preload;
     HeaderValue::try_from(text).ok()
 }
 
@@ -227,6 +233,11 @@ mod tests {
                       |referrer-policy:strict-origin-when-cross-origin\
                       |content-security-policy:default-src 'self'|x-xss-protection:1; mode=block";
         assert_eq!(dressed(&policy, "x-frame-options:DENY"), fields(expect));
+        for stored in ["", "x-frame-options:a|x-frame-options:b|referrer-policy:c|x-own:d"] {
+            let mut hit = Patched::of(model::Fields::pack(&fields(stored)));
+            secure_hit(&policy.security_headers, &mut hit);
+            assert_eq!(hit.unpack(), dressed(&policy, stored));
+        }
     }
 
     #[test]

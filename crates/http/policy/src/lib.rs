@@ -32,8 +32,10 @@ pub mod timing;
 pub mod error_page;
 pub mod function;
 pub mod bypass;
+pub mod folder;
 pub mod origin_response;
 pub mod location;
+pub mod follow;
 pub mod campaign;
 pub mod purge;
 pub mod esi;
@@ -59,7 +61,7 @@ pub use forward::{
     Behalf, beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers,
     forwarded_target, forwarded_within, withhold_cookies,
 };
-pub use headers::{Dressing, dress, protect};
+pub use headers::{Dressing, dress, protect, secure_hit};
 pub use ignored_cookies::ignore as ignore_cookies;
 pub use key::{is_by_url_alone, kept_path, key, parts, salted};
 pub use proxies::{Arrival, arrival, came_with_tls, drop_url_overrides, tell_arrival};

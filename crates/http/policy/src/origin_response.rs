@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
-use http::header::SET_COOKIE;
+use http::header::{CONTENT_ENCODING, SET_COOKIE};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::origin_response::StoredEncoding;
 use model::{OriginResponseRule, Path, Purging, Tag};
 
 use crate::behavior::matches;
@@ -24,6 +25,15 @@ impl<'a> Rules<'a> {
     /// Sets and removes the headers of a response.
     pub fn apply(self, status: StatusCode, headers: &mut HeaderMap) {
         let rules: Vec<_> = self.for_path().filter(|rule| holds(rule, status, headers)).collect();
+        // An error page is not among the compressed files, and a declared coding is the right one.
+        if let Some(encoding) = rules.iter().find_map(|rule| rule.content_encoding)
+            && matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
+        {
+            headers.entry(CONTENT_ENCODING).or_insert(HeaderValue::from_static(match encoding {
+                StoredEncoding::Gzip => "gzip",
+                StoredEncoding::Br => "br",
+            }));
+        }
         rules.into_iter().rev().for_each(|rule| change(rule, headers));
     }
 

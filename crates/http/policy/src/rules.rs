@@ -15,6 +15,7 @@ use std::net::IpAddr;
 
 use http::header::USER_AGENT;
 use http::{HeaderMap, Method, StatusCode};
+use model::fields::folder::is_respelling;
 use model::rule::{Action, Auth, Client, Mode, Variables};
 use model::{Country, DefinitionName, Distribution, Host, Path, RedirectList, Rule, Viewer};
 
@@ -122,6 +123,61 @@ impl<'a> Request<'a> {
         matches.sort_by_key(|it| (it.index, it.needs_response));
         matches.dedup_by_key(|it| it.index);
         matches
+    }
+
+    /// The guards that it meets if the viewer gets its file at the `requested` URL, which has met the rules
+    /// for which `is_met` holds. A rule that leads elsewhere counts as one, unless it only
+    /// changes the spelling of the page, or leads back.
+    pub fn guards(
+        &self,
+        requested: &Path,
+        is_met: &dyn Fn(usize) -> bool,
+        lookups: &dyn Lookups,
+    ) -> Vec<Match> {
+        let rules = &self.distribution.rules;
+        let is_guard = |index: &usize| match rules[*index].action() {
+            Some(
+                Action::Allow
+                | Action::Block
+                | Action::Respond(_)
+                | Action::Authenticate(_)
+                | Action::Challenge
+                | Action::BypassCache,
+            ) => true,
+            Some(
+                Action::RateLimit(_)
+                | Action::Redirect(_)
+                | Action::RedirectList(_)
+                | Action::Rewrite(_),
+            ) => !is_met(*index),
+            Some(
+                Action::Origin(_)
+                | Action::RequestHeaders(_)
+                | Action::ResponseHeaders(_)
+                | Action::BandwidthLimit(_)
+                | Action::PurgeTags(_),
+            )
+            | None => false,
+        };
+        let asked = Readings::of(self.distribution, self.path);
+        let paths = Paths { asked: &asked, rewritten: None };
+        let mut indexes = Vec::from_iter((0..rules.len()).filter(is_guard));
+        let own = self.path.without_query();
+        let respells = |it: &&Match| match &it.destination {
+            Some(Destination::Redirect(_, to)) => {
+                let (_, host, path) = model::url::split(to);
+                (host.is_empty() || target::is_own_host(self, to))
+                    && (is_respelling(path, own) && path.split('?').next() != Some(own)
+                        || path.split('?').next() == Some(requested.without_query()))
+                    && !rules[it.index].when.and_negated().any(conditions::is_about_viewer)
+            }
+            Some(Destination::Error(_) | Destination::Rewrite(_)) | None => false,
+        };
+        loop {
+            let matches = self.find(indexes.clone(), &paths, lookups);
+            let Some(left_out) = matches.iter().find(respells) else { return matches };
+            indexes.retain(|index| *index != left_out.index);
+        }
     }
 
     /// How it must be authenticated, whatever other rules would do with it first.

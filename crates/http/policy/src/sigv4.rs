@@ -106,12 +106,25 @@ pub fn sign_call(
     body: &[u8],
     now: SystemTime,
 ) -> Result<(), InvalidHeaderValue> {
+    sign_request(key, service, (&Method::POST, host, "/"), headers, body, now)
+}
+
+/// The same for any method and target. The path must need no percent-encoding.
+pub fn sign_request(
+    key: &AccessKey,
+    service: (&str, &str),
+    (method, host, target): (&Method, &str, &str),
+    headers: &mut HeaderMap,
+    body: &[u8],
+    now: SystemTime,
+) -> Result<(), InvalidHeaderValue> {
     let time = add_date_and_token(headers, key, now)?;
     let fields = headers.keys().map(|name| (name.as_str(), canonical_value(headers, name)));
     let mut signed: Vec<_> = fields.chain([("host", host.to_owned())]).collect();
     signed.sort_unstable();
-    let (method, payload) = (&Method::POST, &sha256(body));
-    let request = Canonical { method, path: "/", query: "", signed: &signed, payload };
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let query = &canonical_query(query);
+    let request = Canonical { method, path, query, signed: &signed, payload: &sha256(body) };
     headers.insert(AUTHORIZATION, request.authorize(key, service, &time)?);
     Ok(())
 }

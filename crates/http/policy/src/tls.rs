@@ -50,7 +50,7 @@ pub fn is_misdirected(asked: &Distribution, connected: Option<&Distribution>) ->
 /// The value of `Alt-Svc` (RFC 7838) by which viewers learn that they can use HTTP/3 at `port`, as
 /// CloudFront sends it.
 pub fn http3_offer(port: u16) -> String {
-    ["h3=\":", itoa::Buffer::new().format(port), "\"; ma=86400"].concat()
+    String::with_capacity(24) + "h3=\":" + itoa::Buffer::new().format(port) + "\"; ma=86400"
 }
 
 #[cfg(test)]

@@ -31,11 +31,16 @@ pub(crate) enum OrderError {
     #[error("the order cannot be continued: {0}")]
     Spoilt(String),
     /// None of the authority's challenges can be answered.
-    #[error("a wildcard needs the DNS challenge: set https.dns_hook")]
+    #[error(
+        "a wildcard needs the DNS challenge: give its site a DNS provider, or set https.dns_hook"
+    )]
     NoProof,
     /// The program that changes the DNS failed.
     #[error(transparent)]
     Hook(#[from] HookError),
+    /// The site's DNS provider did not get the record.
+    #[error("the DNS provider has not answered the challenge: {0}")]
+    DnsProvider(String),
     /// A node cannot answer the challenge yet.
     #[error("{0} has not applied the challenge yet")]
     Behind(NodeName),
@@ -86,6 +91,7 @@ impl OrderError {
             OrderError::Spoilt(_) | OrderError::Slow => (Kind::Lost, None),
             OrderError::NoProof
             | OrderError::Hook(_)
+            | OrderError::DnsProvider(_)
             | OrderError::Behind(_)
             | OrderError::NoLeader
             | OrderError::Vault(_)

@@ -16,6 +16,7 @@ mod account;
 mod place;
 mod prove;
 mod hook;
+mod dns;
 pub mod replacement;
 mod collect;
 pub mod renewal;
@@ -28,6 +29,7 @@ use std::time::Duration;
 use control::State;
 use control::acme::{Change, Failure, Kind};
 use control::orders::next::{self, Stage};
+use follow::nodes::Nodes;
 use follow::{AcmeClient, Follow, change_orders};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -62,6 +64,7 @@ pub trait Safe: Send + Sync {
 /// Deals with the authority for one edge.
 pub struct Client {
     follow: Arc<Follow>,
+    nodes: Arc<dyn Nodes>,
     safe: Arc<dyn Safe>,
     dns_hook: Option<PathBuf>,
     session: Mutex<Option<Session>>,
@@ -76,8 +79,13 @@ struct Claimed {
 
 impl Client {
     /// The client of an edge. `dns_hook` is a program that changes the DNS, if there is one.
-    pub fn new(follow: Arc<Follow>, safe: Arc<dyn Safe>, dns_hook: Option<PathBuf>) -> Client {
-        Client { follow, safe, dns_hook, session: Mutex::default() }
+    pub fn new(
+        follow: Arc<Follow>,
+        nodes: Arc<dyn Nodes>,
+        safe: Arc<dyn Safe>,
+        dns_hook: Option<PathBuf>,
+    ) -> Client {
+        Client { follow, nodes, safe, dns_hook, session: Mutex::default() }
     }
 
     /// Takes one step after the other, until the order is over.

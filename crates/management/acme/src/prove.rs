@@ -2,13 +2,12 @@
 //!
 //! Any edge may be asked for the proof, so the authority is told to look only when all living nodes
 //! have applied the challenge. If the host's address leads elsewhere, as for a site that moves in,
-//! a program changes the DNS instead.
+//! its DNS provider or a program changes the DNS instead.
 
 use std::time::Duration;
 
 use control::State;
 use control::acme::{Placed, Proof};
-use control::orders::next;
 use follow::reach;
 use futures_util::TryFutureExt;
 use http_client::Call;
@@ -19,8 +18,8 @@ use model::{Host, Level, LogPosition};
 
 use crate::account::account;
 use crate::busy::poll_while;
+use crate::dns::{self, Writer};
 use crate::error::OrderError;
-use crate::hook::{self, Action};
 use crate::http::connect;
 use crate::problem::is_of;
 use crate::{Claimed, Client};
@@ -49,20 +48,22 @@ pub(crate) async fn prove(
         OrderStatus::Ready | OrderStatus::Processing | OrderStatus::Valid => return Ok(theirs),
     }
     applied_everywhere(client, placed.at).await?;
-    let proof = choose(client, state, order, placed).await.ok_or(OrderError::NoProof)?;
-    let record = match proof {
-        Proof::Dns => Some(dns_record(&mut theirs).await?),
-        Proof::Http | Proof::Tls => None,
+    let (proof, fallback) = choose(client, state, order, placed).await;
+    let proof = proof.ok_or(OrderError::NoProof)?;
+    let Some(writer) = dns::writer(client, state, &order.host).filter(|_| proof == Proof::Dns)
+    else {
+        return show(&mut theirs, proof).await.map(|()| theirs);
     };
-    if let (Some(program), Some(value)) = (&client.dns_hook, &record) {
-        hook::run(program, Action::Add, &order.host, value).await?;
-    }
+    let value = dns_record(&mut theirs).await?;
+    let writer = match (dns::add(client, writer, &order.host, &value).await, fallback) {
+        (Err(error @ OrderError::DnsProvider(_)), Some(fallback)) => {
+            tracing::warn!(host = %order.host, %error, "trying the ports instead");
+            return show(&mut theirs, fallback).await.map(|()| theirs);
+        }
+        (added, _) => added?,
+    };
     let proven = show(&mut theirs, proof).await;
-    if let (Some(program), Some(value)) = (&client.dns_hook, &record)
-        && let Err(error) = hook::run(program, Action::Remove, &order.host, value).await
-    {
-        tracing::warn!(host = %order.host, %error, "a record of a finished order stays in the DNS");
-    }
+    dns::remove(client, writer, &order.host, &value).await;
     proven.map(|()| theirs)
 }
 
@@ -91,20 +92,31 @@ pub(crate) async fn applied_everywhere(
     }
 }
 
-/// The proof to show, of those that the authority accepts.
+/// The proof to show, of those that the authority accepts, and the one to show if the DNS provider
+/// fails.
 async fn choose(
     client: &Client,
     state: &State,
     Claimed { host, .. }: &Claimed,
     placed: &Placed,
-) -> Option<Proof> {
+) -> (Option<Proof>, Option<Proof>) {
     let offered: Vec<Proof> = placed.challenges.iter().map(|challenge| challenge.proof).collect();
-    let has_hook = client.dns_hook.is_some() && next::allows_dns(state, host);
+    let writer = dns::writer(client, state, host);
     let leads_here =
         offered.contains(&Proof::Http) && !is_reserved(host) && leads_here(state, host).await;
     let trouble = state.acme().order(host).and_then(|order| order.trouble.as_ref());
     let refusals = trouble.map_or(0, |trouble| trouble.refusals);
-    preferred(&offered, Ways { leads_here, has_hook }, refusals)
+    let ways = Ways { leads_here, has_hook: writer.is_some() };
+    // A new name gets its records only once there is a certificate, and each refusal counts.
+    if matches!(writer, Some(Writer::Provider)) && !leads_here && !may_have_address(host).await {
+        return (preferred(&offered, ways, 0), None);
+    }
+    let by_port = preferred(&offered, Ways { has_hook: false, ..ways }, refusals);
+    (preferred(&offered, ways, refusals), by_port)
+}
+
+async fn may_have_address(host: &Host) -> bool {
+    is_reserved(host) || tokio::net::lookup_host((host.as_str(), 0)).await.is_ok()
 }
 
 /// How the authority may reach us.

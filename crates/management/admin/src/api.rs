@@ -21,6 +21,7 @@ mod traffic;
 mod timeline;
 mod requests;
 mod notifications;
+mod dns;
 mod probes;
 mod problems;
 
@@ -78,6 +79,7 @@ fn routes() -> Routes {
         .merge(invalidations::routes())
         .merge(mesh::routes())
         .merge(certificates::routes())
+        .merge(dns::routes())
         .merge(functions::routes())
         .merge(addresses::routes())
         .merge(caches::routes())

@@ -149,6 +149,7 @@ impl From<Error> for Problem {
             Error::KeysUnavailable(_) => {
                 (409, "keys-unavailable", "Private keys cannot be exported")
             }
+            Error::DnsUnavailable(_) => (503, "dns-unavailable", "DNS records cannot change now"),
             Error::Unacceptable(_) => Fault::Unacceptable.terms(),
             Error::Refused(refusal) => refusal_terms(refusal),
             Error::OutcomeUnknown { .. } => (503, "outcome-unknown", "The outcome is unknown"),

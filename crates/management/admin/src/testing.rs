@@ -13,9 +13,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use control::{Command, CommandId, Envelope, Fingerprint, Refusal, State, Times};
 use follow::nodes::Nodes;
-use follow::{
-    Credentials, Denials, Found, Peer, Progressed, Purpose, Receipt, Setting, SubmitError,
-};
+use follow::{Credentials, Denials, Found, Peer, Progressed, Purpose, Receipt, SubmitError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use manage::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
@@ -225,10 +223,6 @@ impl manage::Log for FakeBackend {
 
     fn head(&self) -> LogPosition {
         self.state().applied()
-    }
-
-    fn settings(&self, _: Duration) -> (Vec<Setting>, bool) {
-        (Vec::new(), false)
     }
 }
 

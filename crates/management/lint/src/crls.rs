@@ -1,12 +1,14 @@
 //! The certificate revocation lists among a site's CAs for clients, and when such files expire.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use model::Distribution;
 use model::distribution::Misfit;
 use model::sort::{self, CollectTree};
 use x509_parser::parse_x509_crl;
 use x509_parser::pem::Pem;
+use x509_parser::time::ASN1Time;
 
 /// A warning for each CA whose newest CRL has expired by `date`, in seconds since 1970.
 pub fn expired_crls(site: &Distribution, date: u64) -> Vec<String> {
@@ -16,20 +18,23 @@ pub fn expired_crls(site: &Distribution, date: u64) -> Vec<String> {
              later ones are missing: add the CA's present CRL"
         )
     };
-    crl_expiries(site).into_iter().filter(|(_, expires)| *expires <= date).map(warning).collect()
+    crl_expiries(site).into_iter().filter(|(_, valid)| valid.end <= date).map(warning).collect()
 }
 
-/// When the newest CRL of each CA expires, in seconds since 1970.
-pub fn crl_expiries(site: &Distribution) -> BTreeMap<String, u64> {
-    latest(read(site).into_iter().flatten().map(|crl| (crl.issuer, crl.expires)).collect())
+/// When the newest CRL of each CA is valid, in seconds since 1970.
+pub fn crl_expiries(site: &Distribution) -> BTreeMap<String, Range<u64>> {
+    latest(read(site).into_iter().flatten().map(|crl| (crl.issuer, crl.valid)).collect())
 }
 
 /// The same for the newest certificate of each subject in `pem`.
-pub fn certificate_expiries(pem: &str) -> BTreeMap<String, u64> {
+pub fn certificate_expiries(pem: &str) -> BTreeMap<String, Range<u64>> {
     let expiry = |block: Pem| {
         let certificate = block.parse_x509().ok()?;
-        let expires = certificate.validity().not_after.timestamp().max(0) as u64;
-        Some((certificate.subject().to_string(), expires))
+        let valid = certificate.validity();
+        Some((
+            certificate.subject().to_string(),
+            seconds(valid.not_before)..seconds(valid.not_after),
+        ))
     };
     latest(Pem::iter_from_buffer(pem.as_bytes()).map_while(Result::ok).filter_map(expiry).collect())
 }
@@ -42,8 +47,12 @@ pub fn issuer_of(der: &[u8]) -> Option<String> {
     Some(Vec::from_iter(names.filter_map(|name| name.as_str().ok())).join(" "))
 }
 
-fn latest(mut all: Vec<(String, u64)>) -> BTreeMap<String, u64> {
-    sort::by(&mut all, |one, other| other.cmp(one));
+fn seconds(time: ASN1Time) -> u64 {
+    time.timestamp().max(0) as u64
+}
+
+fn latest(mut all: Vec<(String, Range<u64>)>) -> BTreeMap<String, Range<u64>> {
+    sort::by(&mut all, |one, other| (&other.0, other.1.end).cmp(&(&one.0, one.1.end)));
     all.dedup_by(|one, other| one.0 == other.0);
     all.into_iter().collect_tree()
 }
@@ -59,7 +68,7 @@ pub(crate) fn check(site: &Distribution) -> Result<(), Misfit> {
 
 struct Crl {
     issuer: String,
-    expires: u64,
+    valid: Range<u64>,
 }
 
 fn read(site: &Distribution) -> Option<Vec<Crl>> {
@@ -69,8 +78,8 @@ fn read(site: &Distribution) -> Option<Vec<Crl>> {
         (start == 0 || text[..start].ends_with(['\n', '\r'])).then_some(())?;
         let pem = Pem::iter_from_buffer(&text.as_bytes()[start..]).next()?.ok()?;
         let (_, crl) = parse_x509_crl(&pem.contents).ok()?;
-        let expires = crl.next_update().map_or(u64::MAX, |it| it.timestamp().max(0) as u64);
-        Some(Crl { issuer: crl.issuer().to_string(), expires })
+        let valid = seconds(crl.last_update())..crl.next_update().map_or(u64::MAX, seconds);
+        Some(Crl { issuer: crl.issuer().to_string(), valid })
     };
     text.match_indices("-----BEGIN X509 CRL-----").map(crl_at).collect()
 }

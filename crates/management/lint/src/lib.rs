@@ -25,6 +25,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use model::address_set::BLOCKED;
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
@@ -120,12 +121,23 @@ pub fn prepare_document(document: &mut Document) -> Result<Vec<Warning>, Misfit>
     for warning in &mut warnings {
         warning.key = warning.key.split_once('.').map_or("", |(_, key)| key).to_owned();
     }
+    warnings.extend(document.as_notification().and_then(webhook_secret));
     if let Document::RedirectList(list) = document {
         let found = list.redirects.iter().filter_map(texts::invisible_in_redirect);
         let warning = |message| Warning { key: "redirects".into(), message, is_exposure: false };
         warnings.extend(found.take(REDIRECT_WARNINGS_MAX).map(warning));
     }
     Ok(warnings)
+}
+
+/// The libraries of Standard Webhooks decode every secret as Base64, and Shoal only this form.
+fn webhook_secret(notification: &model::Notification) -> Option<Warning> {
+    let secret = notification.secret.as_ref().filter(|it| it.is_shown())?;
+    let encoded = secret.reveal().as_str().strip_prefix("whsec_");
+    let message = "libraries for Standard Webhooks cannot verify signatures with it, since it is \
+        not whsec_ and padded Base64: make one with `echo whsec_$(openssl rand -base64 32)`";
+    let warning = Warning { key: "secret".into(), message: message.into(), is_exposure: false };
+    encoded.is_none_or(|it| BASE64_STANDARD.decode(it).is_err()).then_some(warning)
 }
 
 impl fmt::Display for Warning {

@@ -31,6 +31,14 @@ impl Session {
         for name in publish {
             batch.changes.push(self.publication(name).await?);
         }
+        if batch
+            .changes
+            .iter()
+            .any(|change| change.key().kind() == model::resource::Kind::DnsProvider)
+        {
+            let why = "a DNS provider has no stages and no rehearsal: apply its change first";
+            return Err(Error::Invalid(why.to_owned()));
+        }
         state.authorize_batch(&self.token, &batch)?;
         let mut warnings = Vec::new();
         for (at, change) in batch.changes.iter_mut().enumerate() {

@@ -1,32 +1,61 @@
-//! What is wrong with a mesh, and where: found in the figures that its nodes have of the last hour.
+//! What is wrong with a mesh now, and where. `top`, `status`, the console, metrics and notifications
+//! all have this list, and only displays cut it.
 //!
-//! A cause is named, and not what follows from it: while an origin fails, errors and slow responses
-//! are no news, and an overloaded node is not counted when its region is judged.
+//! A cause is named, and not what follows from it: the errors of a site whose origin fails are a
+//! detail of that. But nothing of one site hides a problem of another.
 
+mod errors;
 mod refusals;
 mod setup;
+mod slowness;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use model::Region;
 use model::origin::ORIGIN_ID;
-use model::sort;
-use model::traffic::{Counts, Period, Refusals, Times};
+use model::sort::{self, CollectTree};
+use model::traffic::{Counts, Period, Refusals};
+use model::{DistributionName, Region};
+use wire::site_errors::{SiteErrors, WINDOW_SECONDS};
 
+use crate::view;
+use errors::ErrorRun;
 pub use refusals::Refused;
-pub use setup::{CertificateError, OriginDetail, Setup, SlowNode};
+pub use setup::{CertificateError, OriginDetail, Rollback, Setup, SiteSetup, SlowNode};
 
 /// Requests of a minute from which shares are computed.
 const REQUESTS_MIN: u64 = 20;
 /// One request in so many is too many.
 const ONE_IN: u64 = 20;
-/// Responses that take less than this are never called slow.
-const NOTICED: Duration = Duration::from_millis(300);
 /// The load of an overloaded node, in percent.
 const LOAD_MAX: u16 = 90;
-/// Troubles of one kind that are named, where there can be one for each site.
+/// Names in one sentence.
 const NAMED_MAX: usize = 5;
+/// An origin counts as answering for so long after a response.
+const ANSWERING_SECONDS: u64 = 120;
+/// Errors in a row that are no chance, even if one request in six fails.
+const DOWN_ERRORS_MIN: u32 = 6;
+/// How long an automatic rollback is listed.
+const ROLLBACK_SECONDS: u64 = 300;
+/// For so long after it, nodes still report the origin of the candidate as failing.
+const CANDIDATE_SECONDS: u64 = 40;
+
+/// The judgement of a mesh.
+#[derive(Clone, Debug, Default)]
+pub struct Diagnosis {
+    /// What is wrong, the causes that explain most first.
+    pub problems: Vec<view::Trouble>,
+    /// Of the sites that nodes have reported on, those whose origins have lately answered, and when, in
+    /// seconds since 1970. For the others, the lack of a problem may be a lack of requests.
+    pub answering: BTreeMap<String, u64>,
+    /// The sites whose origins have only failed for the latest requests.
+    pub down: BTreeSet<String>,
+    /// The sites that have had errors beyond those listed, and too few good requests since.
+    pub doubtful: BTreeSet<String>,
+    /// The nodes that do not answer.
+    pub silent: Vec<String>,
+}
 
 /// What one node says.
 #[derive(Clone, Debug)]
@@ -38,10 +67,14 @@ pub struct Figures<'a> {
     /// The last hour, oldest first; `None` if it does not answer. A node that has just started has
     /// no period yet.
     pub periods: Option<&'a [Period]>,
+    /// This minute and the one before, by site.
+    pub sites: &'a [(String, Counts)],
+    /// Its counts for the sites that have errors at any node.
+    pub errors: &'a [(DistributionName, SiteErrors)],
     /// What it has refused lately, if it says so.
     pub refusals: Option<&'a Refusals>,
     /// The origins that fail, as it sees them.
-    pub outages: &'a [Outage],
+    pub outages: Vec<Outage>,
     /// The functions that fail again and again, and since when, in seconds since 1970.
     pub functions: &'a [(String, u64)],
 }
@@ -80,6 +113,8 @@ pub enum Trouble {
     Slow {
         /// The region; none if it is several.
         region: Option<Region>,
+        /// The site that has most of these responses, if one has.
+        site: Option<String>,
         /// Since when, in seconds since 1970.
         since: u64,
     },
@@ -98,13 +133,10 @@ pub enum Trouble {
     SlowNode(SlowNode),
     /// Shoal itself refuses many requests.
     Refused(Refused),
-    /// So many more troubles of one kind are not named.
-    More(usize, &'static str),
-    /// Viewers get errors, and no origin is known to fail.
-    Errors {
-        /// Since when, in seconds since 1970.
-        since: u64,
-    },
+    /// A rollout was rolled back automatically.
+    Rollback(Rollback),
+    /// Viewers of this site get errors, and no cause is known.
+    Errors(String),
 }
 
 impl Trouble {
@@ -123,8 +155,8 @@ impl Trouble {
             Trouble::Refused(Refused { cause, .. }) => {
                 format!("refused/{}/{}", cause.distribution.as_deref().unwrap_or("*"), cause.detail)
             }
-            Trouble::More(_, kind) => format!("more/{kind}"),
-            Trouble::Errors { .. } => "errors".into(),
+            Trouble::Rollback(Rollback { site, id, .. }) => format!("rollback/{site}/{id}"),
+            Trouble::Errors(site) => format!("errors/{site}"),
         }
     }
 
@@ -135,13 +167,64 @@ impl Trouble {
             Trouble::Function { since, .. }
             | Trouble::Overload { since, .. }
             | Trouble::Slow { since, .. }
-            | Trouble::Errors { since } => Some(*since),
+            | Trouble::Rollback(Rollback { at: since, .. }) => Some(*since),
             Trouble::Silence(_)
             | Trouble::SlowNode(_)
             | Trouble::Certificate(_)
             | Trouble::NoCountries { .. }
             | Trouble::Refused(_)
-            | Trouble::More(..) => None,
+            | Trouble::Errors(_) => None,
+        }
+    }
+
+    fn site(&self) -> Option<&str> {
+        match self {
+            Trouble::Origin(Outage { distribution: site, .. }, _)
+            | Trouble::Rollback(Rollback { site, .. })
+            | Trouble::Errors(site) => Some(site),
+            Trouble::Slow { site, .. } => site.as_deref(),
+            Trouble::Refused(refused) => refused.cause.distribution.as_deref(),
+            Trouble::Function { .. }
+            | Trouble::Overload { .. }
+            | Trouble::Silence(_)
+            | Trouble::SlowNode(_)
+            | Trouble::Certificate(_)
+            | Trouble::NoCountries { .. } => None,
+        }
+    }
+
+    /// Whether it is why viewers of the site `name` get errors. An origin is not while another one
+    /// of its group works.
+    fn explains(
+        &self,
+        name: &str,
+        site: &SiteSetup,
+        run: Option<&ErrorRun>,
+        all: &[Trouble],
+    ) -> bool {
+        let fails = |id: &String| {
+            all.iter().any(|it| matches!(it, Trouble::Origin(it, _) if it.distribution == name && it.origin == *id))
+        };
+        match self {
+            Trouble::Origin(outage, _) => {
+                let mut groups = site.groups.iter().filter(|it| it.contains(&outage.origin));
+                outage.distribution == name && groups.all(|members| members.iter().all(fails))
+            }
+            Trouble::Function { name, .. } => {
+                site.functions.contains(name) && run.is_some_and(|it| it.is_of_function)
+            }
+            Trouble::Refused(it) => it.cause.status >= 500 && self.site() == Some(name),
+            _ => false,
+        }
+    }
+
+    fn view(&self) -> view::Trouble {
+        view::Trouble {
+            id: self.id(),
+            what: self.to_string(),
+            since: self.since(),
+            distribution: self.site().map(str::to_owned),
+            detail: None,
         }
     }
 }
@@ -177,46 +260,133 @@ impl fmt::Display for Trouble {
                 few(edges)
             ),
             Trouble::Refused(refused) => refused.fmt(f),
-            Trouble::More(count, what) => write!(f, "and {count} more {what}"),
-            Trouble::Errors { .. } => f.write_str("viewers get errors"),
+            Trouble::Rollback(Rollback { id, site, reason, .. }) => {
+                write!(f, "rollout {id} of {site} is rolled back ({reason})")
+            }
+            Trouble::Errors(site) => write!(f, "viewers of {site} get errors"),
         }
     }
 }
 
-/// What is wrong now, the causes that explain most first.
-pub fn diagnose(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
-    let mut troubles = outages(nodes, setup);
+/// Judges the mesh at `now`, in seconds since 1970.
+pub fn diagnose(nodes: &[Figures<'_>], setup: &Setup, now: u64) -> Diagnosis {
+    let rollbacks = setup.rollbacks.iter().filter(|it| now < it.at + ROLLBACK_SECONDS);
+    let mut troubles = outages(nodes, setup, now);
     troubles.extend(functions(nodes));
-    let has_outage = !troubles.is_empty();
+    troubles.extend(rollbacks.cloned().map(Trouble::Rollback));
     troubles.extend(silent(nodes));
-    let (mut busy, mut others) = (Vec::new(), Vec::new());
+    let mut others = Vec::new();
     for node in nodes {
         match since(&[node], |period| period.load >= LOAD_MAX) {
-            Some(since) => busy.push(Trouble::Overload { node: node.node.to_owned(), since }),
+            Some(since) => troubles.push(Trouble::Overload { node: node.node.to_owned(), since }),
             None => others.push(node),
         }
     }
-    let has_overload = !busy.is_empty();
-    troubles.extend(busy);
-    troubles.extend(first(setup.slow_nodes.iter().cloned().map(Trouble::SlowNode), "slow nodes"));
+    troubles.extend(setup.slow_nodes.iter().cloned().map(Trouble::SlowNode));
     troubles.extend(setup.troubles());
-    let refused = refusals::many(nodes, &troubles);
-    let refuses_with_errors = refused.iter().any(|one| one.cause.status >= 500);
-    troubles.extend(first(refused.into_iter().map(Trouble::Refused), "causes of refusals"));
-    if !has_outage {
-        troubles.extend(slow(&others));
-        let fails = |period: &Period| is_many(period.counts.errors, &period.counts);
-        let errors = since(&others, fails).filter(|_| !has_overload && !refuses_with_errors);
-        troubles.extend(errors.map(|since| Trouble::Errors { since }));
+    troubles.extend(refusals::many(nodes, &troubles).into_iter().map(Trouble::Refused));
+    troubles.extend(slowness::slow(&others, &troubles));
+
+    let runs = error_runs(nodes, setup, now);
+    let mut problems = Vec::from_iter(troubles.iter().map(Trouble::view));
+    add_errors(&mut problems, &troubles, &runs, setup, now);
+    if by_site(&Vec::from_iter(nodes)).len() > 1 {
+        for slow in problems.iter_mut().filter(|it| it.kind() == "slow") {
+            slow.detail = slow.distribution.as_ref().map(|site| format!("Most are of {site}"));
+        }
     }
-    troubles
+    let is_listed =
+        |site: &str| problems.iter().any(|it| it.id.strip_prefix("errors/") == Some(site));
+    let doubtful = runs.keys().filter(|site| !is_listed(site)).map(|it| (*it).to_owned());
+    let doubtful = doubtful.collect_tree();
+    let answering = answering(nodes, now);
+    let silent = nodes.iter().filter(|node| node.periods.is_none());
+    Diagnosis {
+        problems: [setup.causes.clone(), problems, setup.warnings.clone()].concat(),
+        down: down(nodes, &answering),
+        answering,
+        doubtful,
+        silent: silent.map(|node| node.node.to_owned()).collect(),
+    }
 }
 
-/// The first of `all`, and how many more of this kind there are.
-fn first(mut all: impl Iterator<Item = Trouble>, kind: &'static str) -> Vec<Trouble> {
-    let mut named: Vec<_> = all.by_ref().take(NAMED_MAX).collect();
-    named.extend(Some(all.count()).filter(|more| *more > 0).map(|more| Trouble::More(more, kind)));
-    named
+fn answering(nodes: &[Figures<'_>], now: u64) -> BTreeMap<String, u64> {
+    let mut all = BTreeMap::new();
+    let sites = nodes.iter().flat_map(|node| node.errors);
+    for (name, errors) in sites.filter(|(_, it)| now < it.answered_at + ANSWERING_SECONDS) {
+        let latest: &mut u64 = all.entry(name.to_string()).or_default();
+        *latest = errors.answered_at.max(*latest);
+    }
+    all
+}
+
+fn down(nodes: &[Figures<'_>], answering: &BTreeMap<String, u64>) -> BTreeSet<String> {
+    let mut errors = BTreeMap::<_, u32>::new();
+    for (name, site) in nodes.iter().flat_map(|node| node.errors) {
+        let answered_at = answering.get(name.as_str()).unwrap_or(&site.answered_at);
+        let later = site.steps.iter().filter(|it| it.began > *answered_at);
+        *errors.entry(name).or_default() += later.map(|it| it.errors).sum::<u32>();
+    }
+    errors.retain(|_, errors| *errors >= DOWN_ERRORS_MIN);
+    errors.into_keys().map(ToString::to_string).collect_tree()
+}
+
+/// The present runs of errors, by site. Those of a candidate have ended with its rollback.
+fn error_runs<'a>(nodes: &[Figures<'a>], setup: &Setup, now: u64) -> BTreeMap<&'a str, ErrorRun> {
+    let mut sites = BTreeMap::<_, Vec<_>>::new();
+    for (name, errors) in nodes.iter().flat_map(|node| node.errors) {
+        sites.entry(name.as_str()).or_default().push(errors);
+    }
+    let runs = sites.into_iter().filter_map(|(name, nodes)| {
+        let from = now.saturating_sub(WINDOW_SECONDS).max(setup.rolled_back_at(name));
+        Some((name, ErrorRun::of(&nodes, from)?))
+    });
+    runs.collect_tree()
+}
+
+/// Makes the errors of each site the detail of their cause, or else a problem of their own.
+/// `problems` are the views of `troubles`.
+fn add_errors(
+    problems: &mut Vec<view::Trouble>,
+    troubles: &[Trouble],
+    runs: &BTreeMap<&str, ErrorRun>,
+    setup: &Setup,
+    now: u64,
+) {
+    for (name, site) in &setup.sites {
+        let run = runs.get(name.as_str());
+        let change = site.last_change.as_ref().map(|(at, what)| {
+            let age = Duration::from_secs(now.saturating_sub(*at));
+            format!("Last change, {} ago: {what}", model::duration::format(age, [100, 100, 48]))
+        });
+        let detail = Vec::from_iter(run.map(ToString::to_string).into_iter().chain(change));
+        let detail = Some(detail.join(". ")).filter(|it| !it.is_empty());
+        // A function that fails for several sites is the cause for the first.
+        let cause = troubles.iter().zip(problems.iter_mut()).find(|(trouble, problem)| {
+            problem.detail.is_none() && trouble.explains(name, site, run, troubles)
+        });
+        match (cause, run.filter(|it| it.is_problem(now))) {
+            (Some((Trouble::Function { .. }, cause)), _) => {
+                cause.distribution = Some(name.clone());
+                cause.detail = Some(format!("In {name}: {}", detail.unwrap_or_default()));
+            }
+            (Some((_, cause)), _) => cause.detail = detail,
+            (None, Some(run)) => {
+                let errors = Trouble::Errors(name.clone()).view();
+                problems.push(view::Trouble { since: run.since(now), detail, ..errors });
+            }
+            (None, None) => {}
+        }
+    }
+}
+
+/// This minute and the one before, at all `nodes`.
+fn by_site<'a>(nodes: &[&Figures<'a>]) -> BTreeMap<&'a str, Counts> {
+    let mut sums = BTreeMap::<_, Counts>::new();
+    for (name, counts) in nodes.iter().flat_map(|node| node.sites) {
+        sums.entry(name.as_str()).or_default().add(counts);
+    }
+    sums
 }
 
 /// The first of `names`, and how many more there are.
@@ -228,8 +398,12 @@ fn few(names: &[String]) -> String {
 }
 
 /// The failing origins; each once, since the first node has seen it.
-fn outages(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
-    let mut all: Vec<&Outage> = nodes.iter().flat_map(|node| node.outages).collect();
+fn outages(nodes: &[Figures<'_>], setup: &Setup, now: u64) -> Vec<Trouble> {
+    let mut all: Vec<&Outage> = nodes.iter().flat_map(|node| &node.outages).collect();
+    all.retain(|it| {
+        let rolled_back = setup.rolled_back_at(&it.distribution);
+        rolled_back == 0 || now >= rolled_back + CANDIDATE_SECONDS
+    });
     sort::by_key(&mut all, |outage| (&outage.distribution, &outage.origin, outage.since));
     all.dedup_by_key(|outage| (&outage.distribution, &outage.origin));
     all.into_iter().map(|it| Trouble::Origin(it.clone(), setup.describe(it))).collect()
@@ -264,46 +438,7 @@ fn silent(nodes: &[Figures<'_>]) -> Vec<Trouble> {
     names.into_iter().map(Trouble::Silence).collect()
 }
 
-/// The slow regions, or one trouble for all of them.
-fn slow(nodes: &[&Figures<'_>]) -> Vec<Trouble> {
-    let mut regions: Vec<&Region> = nodes.iter().map(|node| node.region).collect();
-    sort::ascending(&mut regions);
-    regions.dedup();
-    let find = |region: &&Region| {
-        let there: Vec<_> = nodes.iter().copied().filter(|node| node.region == *region).collect();
-        Some(((*region).clone(), since(&there, slower())?))
-    };
-    let found: Vec<_> = regions.iter().filter_map(find).collect();
-    match found.len() {
-        several @ 2.. if several * 2 > regions.len() => {
-            let since = found.iter().map(|(_, since)| *since).min().unwrap_or_default();
-            vec![Trouble::Slow { region: None, since }]
-        }
-        _ => {
-            let slow = |(region, since)| Trouble::Slow { region: Some(region), since };
-            found.into_iter().map(slow).collect()
-        }
-    }
-}
-
-/// Whether a period is slow: too many wait for more than a second, or responses that are not cached
-/// take much longer than in the good periods before.
-fn slower() -> impl FnMut(&Period) -> bool {
-    let mut usual = Times::default();
-    move |Period { counts, .. }| {
-        let [now, before] = [&counts.miss_times, &usual].map(|times| times.within(0.95));
-        let is_known = usual.count().min(counts.miss_times.count()) >= REQUESTS_MIN;
-        let is_unusual = is_known
-            && now.zip(before).is_some_and(|(now, before)| now >= NOTICED && now > 2 * before);
-        let is_slow = is_unusual || is_many(counts.times.slow(), counts);
-        if !is_slow {
-            usual.join(&counts.miss_times);
-        }
-        is_slow
-    }
-}
-
-pub(crate) fn is_many(some: u64, counts: &Counts) -> bool {
+fn is_many(some: u64, counts: &Counts) -> bool {
     counts.requests >= REQUESTS_MIN && some * ONE_IN > counts.requests
 }
 

@@ -17,6 +17,14 @@ use crate::view::{
 };
 
 impl Session {
+    /// The caller's site with this domain. A site for all hosts would hide a typing mistake.
+    pub fn site_of(&self, domain: &model::Host) -> view::DomainSite {
+        let state = self.log.state();
+        let found = state.alias_for(domain).filter(|(alias, _)| alias.as_str() != "*");
+        let site = found.map(|(_, site)| site.name.clone());
+        view::DomainSite { site: site.filter(|name| self.token.covers(name.as_str())) }
+    }
+
     /// All distributions, or those that exist of the comma-separated `names`.
     pub fn distributions(
         &self,

@@ -37,6 +37,9 @@ pub enum Error {
     /// No node hands out private keys that a backup needs.
     #[error("{0}")]
     KeysUnavailable(String),
+    /// The leader or the voters do not answer for DNS providers.
+    #[error("{0}")]
+    DnsUnavailable(&'static str),
     /// The command cannot enter the log.
     #[error("{0}")]
     Unacceptable(String),

@@ -5,6 +5,8 @@
 //! without repeating that. A message that it cannot deliver is tried through other nodes.
 
 pub(crate) mod incidents;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,13 +16,15 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::resource::{Document, Key, Kind};
 use model::sort::{self, CollectTree};
-use model::traffic::Rank;
-use model::{NodeName, Notification};
-use wire::incidents::{Deliver, DeliveryError, INCIDENTS_PROTOCOL, Message, SyncIncidents};
+use model::{DistributionName, NodeName, Notification};
+use wire::incidents::{
+    Deliver, DeliveryError, GetProblems, INCIDENTS_PROTOCOL, Message, ProblemIds, SyncIncidents,
+};
 
+use crate::diagnosis::Diagnosis;
 use crate::error::Error;
 use crate::session::{Manager, Session};
-use crate::view::{NotificationTest, Traffic, TrafficQuery};
+use crate::view::NotificationTest;
 use incidents::{Incidents, Tracker};
 
 const ROUND: Duration = Duration::from_secs(10);
@@ -28,6 +32,8 @@ const ROUND: Duration = Duration::from_secs(10);
 const HEARTBEAT_SECONDS: u64 = 55;
 const BACKOFF_SECONDS_MAX: u64 = 300;
 const RETRY_AFTER_SECONDS_MAX: u64 = 3_600;
+/// For so long after a scrape of its metrics, a node keeps its list of problems current.
+const SCRAPED_SECONDS: u64 = 330;
 /// After so many failures in a row, a notification is a problem itself.
 const FAILURES_REPORTED: u32 = 3;
 
@@ -63,11 +69,21 @@ impl Manager {
                 let nodes = session.senders();
                 match !all.is_empty() && nodes.first() == Some(&session.me.name) {
                     true => sender.run_round(&session, &all, &nodes).await,
-                    false => sender = Sender::default(),
+                    false => {
+                        sender = Sender::default();
+                        session.update_problems(nodes.first()).await;
+                    }
                 }
                 session.observed().failed_deliveries = sender.problems();
             }
         })
+    }
+
+    /// The problems as of the last round, for metrics. A call has the next rounds look for them.
+    pub fn last_problems(&self) -> ProblemIds {
+        let mut observed = self.0.observed();
+        observed.problems_wanted_at = Some(self.0.process.date().as_secs());
+        observed.problems.clone()
     }
 }
 
@@ -105,23 +121,37 @@ impl Session {
             .collect()
     }
 
-    /// Whether `traffic` would have the problem `id` if it lasted. A node must answer for that, and an
-    /// origin must be asked.
-    fn would_show(&self, id: &str, traffic: &Traffic) -> bool {
-        match Vec::from_iter(id.splitn(3, '/'))[..] {
-            ["history" | "log", node] => !traffic.silent.iter().any(|it| it == node),
-            ["origin", name, origin] => {
-                let state = self.state();
-                let site = state.distributions().find(|site| site.name.as_str() == name);
-                let origin = site.and_then(|site| site.origin_called(origin));
-                origin.is_none_or(|it| it.health_check.is_some())
-                    || traffic
-                        .distributions
-                        .iter()
-                        .any(|it| it.name == name && it.requests > it.hits + it.errors)
-            }
-            _ => true,
+    /// Takes the problems from the `sender` if metrics need them, so that only one node asks all.
+    async fn update_problems(&self, sender: Option<&NodeName>) {
+        let now = self.process.date().as_secs();
+        if self.observed().problems_wanted_at.is_none_or(|at| at.abs_diff(now) > SCRAPED_SECONDS) {
+            return self.observed().problems.clear();
         }
+        if let Some(sender) = sender.filter(|it| **it != self.me.name)
+            && let Ok(problems) = self.nodes.ask(sender, &GetProblems).await
+        {
+            self.observed().problems = problems;
+        } else {
+            self.diagnose_for_all(Vec::new()).await;
+        }
+    }
+
+    async fn diagnose_for_all(&self, watched: Vec<DistributionName>) -> Diagnosis {
+        let diagnosis = self.diagnosis(watched).boxed().await;
+        let ids = diagnosis.problems.iter().map(|it| (it.id.clone(), it.distribution.clone()));
+        self.observed().problems = ids.collect_tree();
+        diagnosis
+    }
+
+    /// Whether the site of the problem `id` is gone, or its origin is asked without viewers too.
+    fn needs_no_viewers(&self, id: &str) -> bool {
+        let mut parts = id.splitn(3, '/').skip(1);
+        let state = self.state();
+        let site = parts.next().and_then(|name| state.distribution(&name.parse().ok()?));
+        let Some(site) = site else { return true };
+        parts
+            .next()
+            .is_some_and(|id| site.origin_called(id).is_none_or(|it| it.health_check.is_some()))
     }
 
     /// The live nodes that can send, the sender first.
@@ -148,6 +178,24 @@ impl Session {
     }
 }
 
+/// Whether `diagnosis` would have the problem `id`, which was first seen at the time `first`, if it
+/// lasted. A node must answer for that, and a site's origin must have answered since.
+fn would_show(
+    id: &str,
+    first: u64,
+    diagnosis: &Diagnosis,
+    needs_no_viewers: impl Fn() -> bool,
+) -> bool {
+    match Vec::from_iter(id.splitn(3, '/'))[..] {
+        ["history" | "log" | "disk", node, ..] => !diagnosis.silent.iter().any(|it| it == node),
+        ["origin" | "errors", site, ..] => {
+            let has_answered = diagnosis.answering.get(site).is_some_and(|at| *at >= first);
+            has_answered && !diagnosis.doubtful.contains(site) || needs_no_viewers()
+        }
+        _ => true,
+    }
+}
+
 impl Sender {
     async fn run_round(&mut self, session: &Session, all: &[Notification], nodes: &[NodeName]) {
         self.sync(session, nodes).await;
@@ -155,14 +203,15 @@ impl Sender {
         let tokens =
             self.tracker.incidents.open().filter_map(|id| id.strip_prefix("expiry/token/"));
         session.observed().used_tokens.extend(tokens.map(str::to_owned));
-        let query = TrafficQuery { minutes: 2, by: Rank::Errors, distribution: None };
-        let Ok(traffic) = session.traffic(query).boxed().await else { return };
+        let sites =
+            self.tracker.incidents.open().filter_map(|id| id.split('/').nth(1)?.parse().ok());
+        let diagnosis = session.diagnose_for_all(sort::distinct(sites)).await;
         let now = session.process.date().as_secs();
         let receivers =
             Vec::from_iter(all.iter().filter(|it| it.url.is_some()).map(|it| it.name.as_str()));
         self.tracker.observe(
-            &traffic.troubles,
-            |id| session.would_show(id, &traffic),
+            &diagnosis,
+            |id, first| would_show(id, first, &diagnosis, || session.needs_no_viewers(id)),
             &receivers,
             now,
         );

@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use control::{Command, CommandId, State};
 use follow::nodes::Nodes;
-use follow::{
-    Credentials, Denials, Host, Members, Peer, Progressed, Receipt, Setting, SubmitError,
-};
+use follow::{Credentials, Denials, Host, Members, Peer, Progressed, Receipt, SubmitError};
 use futures_util::future::BoxFuture;
 use model::evidence::Evidence;
 use model::purging::Digest;
@@ -18,6 +16,7 @@ use model::{Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sea
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
 use wire::gossip::Facts;
+use wire::incidents::ProblemIds;
 
 use crate::error::Error;
 use crate::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
@@ -49,6 +48,9 @@ pub struct Observed {
     pub(crate) used_tokens: BTreeSet<String>,
     /// The notifications that cannot be delivered, as sentences by the ids of these problems.
     pub(crate) failed_deliveries: BTreeMap<String, String>,
+    /// The mesh's problems for metrics, and when these were last asked for, in seconds since 1970.
+    pub(crate) problems: ProblemIds,
+    pub(crate) problems_wanted_at: Option<u64>,
 }
 
 impl Ports {
@@ -85,8 +87,6 @@ pub trait Log: Send + Sync {
     ) -> BoxFuture<'_, Option<Progressed>>;
     /// When this node applied `position`, in time since 1970, if it remembers.
     fn applied_at(&self, position: LogPosition) -> Option<Duration>;
-    /// Recent changes of settings, and whether some after `since` are missing.
-    fn settings(&self, since: Duration) -> (Vec<Setting>, bool);
 }
 
 /// Certificates and secrets.

@@ -16,7 +16,7 @@ use crate::view::{
     self, ChangeQuery, ChangedResource, PlannedChange, Receipt, Resource, ResourceChange,
     Resources, ResourcesReceipt, ResourcesRequest,
 };
-use crate::{difference, purges};
+use crate::{difference, dns, purges};
 
 impl Session {
     /// All resources, without their documents.
@@ -145,9 +145,12 @@ impl Session {
         let mut batch = Batch { changes, purges, ..Batch::default() };
         // First, since errors and warnings tell something about the resources.
         state.authorize_batch(&self.token, &batch)?;
+        // `prepare` leaves only their digests.
+        let credentials = dns::credentials(&batch.changes);
         let purged = batch.purges.iter().map(|purge| purge.distribution.clone()).collect();
         let mut result = ResourcesReceipt { purged, ..ResourcesReceipt::default() };
         for (path, change) in paths.iter().zip(&mut batch.changes) {
+            result.warnings.extend(dns::lost_credential(&state, change));
             let left_out = self.leave_out_new_keys(change);
             result.warnings.extend(left_out.map(|warning| format!("{path}{warning}")));
             let warnings = prepare(&state, change).map_err(|error| within(path, error))?;
@@ -173,6 +176,7 @@ impl Session {
             state.check_quotas(Some(&self.actor()), &Command::Apply(batch))?;
         } else {
             result.receipt = Some(self.commit(batch, options).await?);
+            self.deposit_dns_credentials(credentials).await?;
         }
         Ok(result)
     }
@@ -224,10 +228,10 @@ impl Session {
             let mut protocols = self.members.peers().into_iter().filter_map(|peer| peer.protocol);
             protocols.any(|protocol| protocol < REFERENCES_PROTOCOL)
         };
-        if let Some(notification) = document.as_notification()
+        if let Some(hashed) = document.with_hashes()
             && self.require_mesh(model::Right::Write).is_ok()
         {
-            return notification.with_hashes().into();
+            return hashed;
         }
         let bare = document.without_secrets();
         match document.as_distribution().filter(|_| bare != *document && !has_older()) {

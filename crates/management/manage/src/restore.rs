@@ -148,6 +148,12 @@ fn changes(
                 }
                 warnings.push(format!("the {key} has no private key: import it again"));
             }
+            Document::DnsProvider(provider)
+                if provider.token.is_some() || provider.key.is_some() =>
+            {
+                warnings
+                    .push(format!("the {key} has no credential in a backup: apply its file again"));
+            }
             Document::Acme(_) if lacks_key => {
                 warnings.push("the EAB key for ACME is missing: apply [acme] again".to_owned());
             }
@@ -160,7 +166,7 @@ fn changes(
     if tokens_left > 0 {
         warnings.push(format!(
             "tokens were not restored, since some may have been revoked: the backup has \
-             {tokens_left}, which --with-tokens restores"
+             {tokens_left}, which `shoal restore --with-tokens` restores"
         ));
     }
     Ok(changes)

@@ -8,7 +8,7 @@ use control::{Denial, Refusal, State};
 use model::resource::{Key, Kind};
 use model::traffic::{Counts, Period};
 use model::{DistributionName, Host, Right, Url};
-use wire::traffic::{Figures, Health};
+use wire::traffic::Figures;
 
 use crate::error::Error;
 use crate::session::Session;
@@ -88,25 +88,13 @@ impl Session {
 
     /// Nodes count the last hour for all sites together. So the caller gets one period: its own
     /// requests of the wanted minutes.
-    pub(crate) fn restrict_figures(&self, figures: &mut Figures, state: &State) {
+    pub(crate) fn restrict_figures(&self, figures: &mut Figures) {
         figures.distributions.retain(|(name, _)| self.token.covers(name));
         figures.urls.retain(|(url, _)| self.may_see(url));
-        figures.outages.retain(|(name, ..)| self.token.covers(name));
-        figures.functions.retain(|(name, _)| state.document(Kind::Function, name).is_some());
         let mut counts = Counts::default();
         figures.distributions.iter().for_each(|(_, own)| counts.add(own));
         let began = self.process.date().as_secs() / 60 * 60;
         figures.total = counts;
         figures.periods = vec![Period { began, counts, ..Period::default() }];
-    }
-
-    pub(crate) fn restrict_health(&self, health: &mut Health) {
-        let refusals = &mut health.refusals;
-        refusals.distributions.retain(|(name, _)| self.token.covers(name));
-        refusals.requests = refusals.distributions.iter().map(|(_, count)| count).sum();
-        refusals
-            .causes
-            .retain(|(it, _)| it.distribution.as_ref().is_some_and(|it| self.token.covers(it)));
-        health.uncounted = 0;
     }
 }

@@ -16,6 +16,7 @@ mod acme;
 mod sources;
 mod contents;
 mod secrets;
+mod key_files;
 mod rule_files;
 
 mod brief;

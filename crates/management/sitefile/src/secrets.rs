@@ -1,6 +1,6 @@
 //! Secrets that stand outside a site's file, so that it can be committed: `value_file` or
 //! `value_env` of an origin's custom header becomes its `value`, and likewise for the keys of a
-//! notification. No error quotes a secret.
+//! notification or DNS provider. No error quotes a secret.
 
 use std::borrow::Cow;
 
@@ -10,6 +10,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::contents::{Unusable, tables};
+use super::key_files;
 use super::sources::Sources;
 
 /// Puts the secrets into `root`, the table of a site's file.
@@ -27,6 +28,17 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
         for key in Notification::SECRET_KEYS {
             read_key(notification, &format!("notification[{at}]"), key, sources)?;
         }
+    }
+    for (at, provider) in tables(root, "dns_provider") {
+        let path = format!("dns_provider[{at}]");
+        let kind = provider.get("kind").and_then(|it| it.get_ref().as_str()).unwrap_or_default();
+        let kind = kind.to_owned();
+        insert(provider, "key_file", "key", &|name| {
+            key_files::parse(&kind, &sources.secret_file(name)?)
+        })
+        .map_err(|problem| Unusable { key: format!("{path}.key_file"), problem })?;
+        read_key(provider, &path, "key", sources)?;
+        read_key(provider, &path, "token", sources)?;
     }
     Ok(())
 }

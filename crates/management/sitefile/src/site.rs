@@ -34,6 +34,9 @@ pub struct Site {
     /// The sites whose `https = true` orders certificates.
     #[serde(skip)]
     pub with_https: Vec<DistributionName>,
+    /// The keys `http_version` and `compress` that a site leaves to their defaults, with their paths.
+    #[serde(skip)]
+    pub unnamed: Vec<(DistributionName, String)>,
     /// Its settings that do not do what they say, each with its place.
     #[serde(skip)]
     pub warnings: Vec<Mistake>,
@@ -88,7 +91,12 @@ impl Site {
         secrets::read(root, sources).map_err(mistake)?;
         warnings.extend(rule_files::read(root, sources).map_err(mistake)?);
         contents::read(root, sources).map_err(mistake)?;
+        let unnamed = unnamed_keys(root);
         let mut site: Site = written::read(text, parsed)?;
+        site.unnamed = unnamed
+            .into_iter()
+            .map(|(at, key)| (site.distribution[at].name.clone(), key))
+            .collect();
         let sites = with_https.into_iter().map(|at| &site.distribution[at]);
         let ordering = sites.filter(|one| one.orders_certificates());
         site.with_https = ordering.map(|one| one.name.clone()).collect();
@@ -169,6 +177,22 @@ fn as_written(key: &str, text: &str) -> String {
         Some(origin) if text.contains("ca_file") => format!("{origin}.ca_file"),
         Some(_) | None => key.to_owned(),
     }
+}
+
+/// See [`Site::unnamed`]. Sites are given by their index.
+fn unnamed_keys(root: &mut toml::de::DeTable<'_>) -> Vec<(usize, String)> {
+    let mut found = Vec::new();
+    for (at, site) in contents::tables(root, "distribution") {
+        let default =
+            site.get("default_cache_behavior").and_then(|it| it.get_ref().get("compress"));
+        found.extend(default.is_none().then(|| (at, "default_cache_behavior.compress".to_owned())));
+        found.extend((!site.contains_key("http_version")).then(|| (at, "http_version".to_owned())));
+        let behaviors = contents::tables(site, "cache_behaviors")
+            .filter(|(_, it)| !it.contains_key("compress"));
+        found
+            .extend(behaviors.map(|(index, _)| (at, format!("cache_behaviors[{index}].compress"))));
+    }
+    found
 }
 
 #[cfg(test)]

@@ -85,7 +85,7 @@ impl Directory {
                 let (Ok(about), path) = (entry.metadata(), entry.path()) else { continue };
                 if about.is_dir() && depth > 0 {
                     left.push((path, depth - 1));
-                } else if about.is_file() && is_ours(&path) {
+                } else if about.is_file() && is_access_log(&path) {
                     let changed = about.modified().unwrap_or(SystemTime::UNIX_EPOCH);
                     found.push(Found { path, changed, bytes: about.len() });
                 }
@@ -96,7 +96,7 @@ impl Directory {
 }
 
 /// Whether a file is named as we name them: `DISTRIBUTION.2026-12-24-04.0a1b2c3d.gz`.
-fn is_ours(path: &Path) -> bool {
+pub fn is_access_log(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let mut parts = name.rsplit('.');
     let (ending, unique, hour) = (parts.next(), parts.next(), parts.next());

@@ -1,107 +1,12 @@
-//! An outside service that a node posts batches to: a stream, or a collector of traces.
+//! Batches for an outside service: a stream, or a collector of traces.
 
-use std::fmt;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use anyhow::ensure;
-use bytes::Bytes;
-use futures_util::{Stream, StreamExt, stream};
-use http::uri::PathAndQuery;
-use http::{HeaderMap, Method, StatusCode};
-use model::{Host, Invalid, Origin, Party};
-use ports::{Body, Chunk, OriginRequest, Origins};
+use futures_util::{Stream, stream};
+pub use http_client::endpoint::Endpoint;
+pub(crate) use http_client::endpoint::{Response, wall_clock};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, timeout_at};
-
-const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
-
-/// The URL of a service.
-#[derive(Clone, Debug)]
-pub struct Endpoint {
-    pub(crate) origin: Origin,
-    pub(crate) host: Host,
-    /// Its path, at least `/`.
-    pub path: String,
-}
-
-/// What a service answered.
-pub(crate) struct Response {
-    pub(crate) status: StatusCode,
-    pub(crate) headers: HeaderMap,
-    pub(crate) body: Vec<u8>,
-}
-
-impl Endpoint {
-    /// Parses an HTTP or HTTPS URL without a query.
-    pub fn parse(url: &str) -> anyhow::Result<Endpoint> {
-        let (_, _, path) = model::url::split(url);
-        let server = &url[..url.len() - path.len()];
-        // `server` may end within a password.
-        let origin = Origin::at(server).map_err(|it| Invalid::new(it.what, url, it.expected))?;
-        let path = if path.is_empty() { "/" } else { path };
-        ensure!(
-            !path.contains(['?', '#']) && path.parse::<PathAndQuery>().is_ok(),
-            // The URL is not quoted, since its query may have an API key.
-            "expected a URL without a query, a fragment or spaces"
-        );
-        Ok(Endpoint { host: Host::parse(&origin.domain_name)?, origin, path: path.to_owned() })
-    }
-
-    /// Sends `body` through `origins`. Fails if no complete response arrives.
-    pub(crate) async fn post(
-        &self,
-        origins: &dyn Origins,
-        headers: HeaderMap,
-        body: Bytes,
-    ) -> anyhow::Result<Response> {
-        self.send(origins, Method::POST, headers, body).await
-    }
-
-    /// The same with any method.
-    pub(crate) async fn send(
-        &self,
-        origins: &dyn Origins,
-        method: Method,
-        headers: HeaderMap,
-        body: Bytes,
-    ) -> anyhow::Result<Response> {
-        let request = OriginRequest {
-            method,
-            tls: self.origin.uses_tls(false),
-            host: self.host.clone().into(),
-            forwarded_host: None,
-            target: self.path.clone(),
-            headers: headers.into(),
-            body: Body::from_bytes(body),
-            websocket: None,
-            interim: None,
-            party: Party::NOBODY,
-            site: None,
-            connection: None,
-        };
-        let answer = origins.fetch(&self.origin, request).await?;
-        let mut chunks = answer.body.into_stream();
-        let mut body = Vec::new();
-        while let Some(chunk) = chunks.next().await {
-            if let Chunk::Data(data) = chunk? {
-                ensure!(body.len() + data.len() <= RESPONSE_BYTES_MAX, "its response is too long");
-                body.extend(data);
-            }
-        }
-        Ok(Response { status: answer.status, headers: answer.headers, body })
-    }
-}
-
-impl fmt::Display for Endpoint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.origin.server(), self.path)
-    }
-}
-
-#[expect(clippy::disallowed_methods, reason = "outside services compare with their own clocks")]
-pub(crate) fn wall_clock() -> SystemTime {
-    SystemTime::now()
-}
 
 /// The items of `queue` in batches. One is complete with `items_max` items, or when its first has
 /// waited for `linger`.
@@ -125,7 +30,9 @@ pub(crate) fn batches<T>(
 pub(crate) mod testing {
     use futures_util::FutureExt;
     use futures_util::future::BoxFuture;
-    use ports::{OriginAnswer, OriginError};
+    use http::HeaderMap;
+    use model::Origin;
+    use ports::{Body, Chunk, OriginAnswer, OriginError, OriginRequest, Origins};
     use tokio::sync::{mpsc, oneshot};
 
     use super::*;

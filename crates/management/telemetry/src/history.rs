@@ -1,6 +1,6 @@
 //! What a node remembers on disk: the traffic of each site, and a log of failed requests.
 //!
-//! The thread of the access logs counts in memory (`pending`). Whoever calls [`History::flush`] or
+//! The thread of the access logs merges sums in memory (`pending`). Whoever calls [`History::flush`] or
 //! a query moves that into two SQLite files, so no thread that counts ever waits for a disk.
 
 mod agents;
@@ -19,13 +19,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::DistributionName;
-use ports::{Account, Countries};
-use wire::history::{BySource, Dimension, FindRequests, RequestRecord, Row, Selection, Totals};
+use ports::Countries;
+use wire::history::{
+    BySource, DAY, Dimension, FindRequests, RequestRecord, Row, Selection, Totals,
+};
 
+use crate::sums::Sums;
 use database::Database;
 pub use database::HistoryError;
 use pending::Pending;
-pub use pending::is_recorded;
 
 /// The request log has one part in so many of the disk space.
 const REQUEST_LOG_SHARE: u64 = 8;
@@ -39,11 +41,15 @@ pub struct HistoryOptions {
     pub directory: PathBuf,
     /// Their size.
     pub bytes_max: u64,
+    /// Whether that is a default which a small volume has lowered. Such a one deletes no totals of
+    /// days, and does not shrink the traffic that is there.
+    pub is_lowered: bool,
 }
 
 /// The history of one node. Methods that return a [`HistoryError`] block, as does `flush`.
 pub struct History {
     countries: Arc<dyn Countries>,
+    keeps_days: bool,
     pending: Mutex<Pending>,
     /// Requests and bytes of the last second. Workers count here, so it has a lock of its own.
     origins: Mutex<BTreeMap<DistributionName, [u64; 2]>>,
@@ -59,10 +65,12 @@ impl History {
     pub fn new(options: &HistoryOptions, countries: Arc<dyn Countries>) -> History {
         let share = options.bytes_max / REQUEST_LOG_SHARE;
         let file = |name| options.directory.join(name);
-        let traffic =
-            Database::new(file("traffic.sqlite"), rows::SCHEMA, options.bytes_max - share);
+        let present = file("traffic.sqlite").metadata().ok().filter(|_| options.is_lowered);
+        let traffic_bytes = present.map_or(0, |it| it.len()).max(options.bytes_max - share);
+        let traffic = Database::new(file("traffic.sqlite"), rows::SCHEMA, traffic_bytes);
         History {
             countries,
+            keeps_days: options.is_lowered,
             pending: Mutex::default(),
             origins: Mutex::default(),
             by_site: Mutex::default(),
@@ -76,9 +84,9 @@ impl History {
         }
     }
 
-    /// Counts requests, with the time at which each ended.
-    pub fn add(&self, accounts: &[(Box<Account>, Duration)]) {
-        lock(&self.pending).add(accounts, &*self.countries);
+    /// Merges the `sums` of one round.
+    pub fn add(&self, sums: &Sums) {
+        lock(&self.pending).add(sums, &*self.countries);
     }
 
     /// Counts `requests` to the origins of `site`, and `bytes` from them.
@@ -88,8 +96,8 @@ impl History {
         *sums = [sums[0] + requests, sums[1] + bytes];
     }
 
-    /// Dates what workers have counted, and the requests that came too fast.
-    pub(crate) fn end_second(&self, now: Duration, uncounted: u64) {
+    /// Dates what workers have counted.
+    pub(crate) fn end_second(&self, now: Duration) {
         let origins = mem::take(&mut *lock(&self.origins));
         let mut pending = lock(&self.pending);
         for (site, [origin_requests, origin_bytes]) in origins {
@@ -99,21 +107,18 @@ impl History {
                 Totals { origin_requests, origin_bytes, ..Totals::default() },
             );
         }
-        if uncounted > 0 {
-            pending.count(None, now, Totals { uncounted, ..Totals::default() });
-        }
     }
 
     /// Writes what was counted, and deletes what is too old at `now`. `retention` has the sites with
     /// `request_log_seconds`.
     pub fn flush(&self, now: Duration, retention: &[(DistributionName, u32)]) {
-        self.end_second(now, 0);
+        self.end_second(now);
         let now = now.as_secs() as i64;
         // Deleting comes first, since it may make the room for writing.
-        let old_traffic = lock(&self.traffic).0.maintain(|db| rows::expire(db, now));
-        let old_requests =
-            lock(&self.requests).maintain(|db| request_log::expire(db, now, retention));
-        let result = self.write().and(old_traffic).and(old_requests);
+        let old_traffic = self.expire_traffic(now);
+        let old_requests = self.expire_requests(now, retention);
+        let result =
+            self.write_traffic().and(self.write_requests()).and(old_traffic).and(old_requests);
         let problem = result.err().map(|error| error.to_string());
         let before = mem::replace(&mut *lock(&self.problem), problem.clone());
         if let (None, Some(problem)) = (before, problem) {
@@ -158,6 +163,8 @@ impl History {
     /// Searches the request log.
     pub fn find(&self, query: &FindRequests) -> Result<(Vec<RequestRecord>, u64), HistoryError> {
         let unrecorded = self.read_traffic(|db| rows::unrecorded(db, &query.selection));
+        // The next flush reports the error.
+        let _ = self.write_requests();
         let found = lock(&self.requests).transact(|db| request_log::find(db, query))?;
         Ok((found, unrecorded.unwrap_or_default()))
     }
@@ -169,7 +176,30 @@ impl History {
 
     /// Keeps the rows of other nodes.
     pub fn import(&self, more: &[Row]) -> Result<(), HistoryError> {
-        lock(&self.traffic).0.grow(|db| rows::import(db, more), rows::evict)
+        lock(&self.traffic).0.grow(
+            |db| rows::import(db, more),
+            |db| rows::evicted(db, self.keeps_days),
+            rows::delete,
+        )
+    }
+
+    fn expire_traffic(&self, now: i64) -> Result<(), HistoryError> {
+        let (traffic, _) = &mut *lock(&self.traffic);
+        let yesterday = now - now % i64::from(DAY) - i64::from(DAY);
+        traffic.in_batches(|db| rows::expired(db, now), rows::delete)?;
+        traffic.in_batches(|db| rows::unfinished(db, yesterday), rows::finish)?;
+        traffic.transact(|db| rows::note_finished(db, yesterday))?;
+        traffic.check()
+    }
+
+    fn expire_requests(
+        &self,
+        now: i64,
+        retention: &[(DistributionName, u32)],
+    ) -> Result<(), HistoryError> {
+        let expired = |db: &_| request_log::expired(db, now, retention);
+        while lock(&self.requests).in_batches(expired, request_log::delete)? > 0 {}
+        lock(&self.requests).check()
     }
 
     fn read_traffic<T>(
@@ -177,24 +207,39 @@ impl History {
         read: impl FnOnce(&rusqlite::Connection) -> rusqlite::Result<T>,
     ) -> Result<T, HistoryError> {
         // What is stored can be read from a full disk too, and the next flush reports the error.
-        let _ = self.write();
+        let _ = self.write_traffic();
         lock(&self.traffic).0.transact(read)
     }
 
-    /// Totals that cannot be written are tried again; rankings and requests are dropped.
-    fn write(&self) -> Result<(), HistoryError> {
+    /// Totals that cannot be written are tried again; rankings are dropped.
+    fn write_traffic(&self) -> Result<(), HistoryError> {
         let (traffic, unwritten) = &mut *lock(&self.traffic);
         let mut pending = lock(&self.pending);
         add_by_site(&mut lock(&self.by_site), &pending.minutes, |totals| totals);
         let Pending { minutes, days, records, .. } = mem::take(&mut *pending);
+        pending.records = records;
         drop(pending);
         minutes.into_iter().for_each(|(key, totals)| pending::add_to(unwritten, key, totals));
-        let written = traffic.grow(|db| rows::add(db, unwritten, days), rows::evict);
+        let written = traffic.grow(
+            |db| rows::add(db, unwritten, days),
+            |db| rows::evicted(db, self.keeps_days),
+            rows::delete,
+        );
         if written.is_ok() {
             *unwritten = HashMap::new();
         }
         written
-            .and(lock(&self.requests).grow(|db| request_log::add(db, &records), request_log::evict))
+    }
+
+    /// Requests that cannot be written are dropped. A large deletion delays this, but no totals.
+    fn write_requests(&self) -> Result<(), HistoryError> {
+        let mut requests = lock(&self.requests);
+        let records = mem::take(&mut lock(&self.pending).records);
+        requests.grow(
+            |db| request_log::add(db, &records),
+            request_log::evicted,
+            request_log::delete,
+        )
     }
 }
 

@@ -1,7 +1,7 @@
-//! The thread that writes access logs, and the one that compresses them.
+//! The thread that merges the shards and writes access logs, and those that compress them.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -17,17 +17,19 @@ use ports::account::Source;
 use crate::directory::Directory;
 use crate::history::History;
 use crate::load::Load;
-use crate::rings::Rings;
 use crate::samples::Samples;
+use crate::shard::Shards;
 use crate::traffic::Traffic;
 use crate::writer::{Sink, Writer};
 
-/// How often rings are emptied. They have room for a hundred thousand requests a second.
-const ROUND: Duration = Duration::from_millis(20);
+/// How often the shards are merged. Each time costs about as much as counting twenty requests.
+const ROUND: Duration = Duration::from_millis(50);
 /// Rounds until lines are in their file.
-const ROUNDS_TO_FLUSH: u32 = 50;
+const ROUNDS_TO_FLUSH: u32 = 20;
 /// How often the directory's size is checked.
 const TIDY: Duration = Duration::from_secs(60);
+/// One file is compressed at a time for so many CPUs.
+const PROCESSORS_PER_PACKER: u32 = 8;
 
 /// How access logs are kept.
 pub struct Options {
@@ -52,10 +54,11 @@ pub struct Keeper {
 }
 
 struct Shared {
-    rings: Rings,
+    shards: Shards,
     traffic: Traffic,
     samples: Samples,
     history: Option<Arc<History>>,
+    lost_by_shards: AtomicU64,
     lost_by_disk: AtomicU64,
     is_over: AtomicBool,
 }
@@ -72,27 +75,28 @@ impl Keeper {
             let pack = move || pack(&directory, &files);
             thread::Builder::new().name("log-packer".into()).spawn(pack)?;
         }
-        let (traffic, lost_by_disk, is_over) = Default::default();
-        let samples = Samples::with(room);
         let shared = Arc::new(Shared {
-            rings: Rings::new(),
-            traffic,
-            samples,
+            // A few requests end on other threads than the workers.
+            shards: Shards::new(2 * processors() as usize, &edge, now()),
+            traffic: Traffic::default(),
+            samples: Samples::with(room),
             history,
-            lost_by_disk,
-            is_over,
+            lost_by_shards: AtomicU64::new(0),
+            lost_by_disk: AtomicU64::new(0),
+            is_over: AtomicBool::new(false),
         });
-        let (writer, theirs) = (Writer::new(edge, directory, sink, complete), shared.clone());
+        let writer = Writer::new(directory, sink, complete);
+        let theirs = shared.clone();
         let write = move || theirs.write(writer, now);
         let thread = thread::Builder::new().name("access-log".into()).spawn(write)?;
         Ok(Keeper { shared, thread: Mutex::new(Some(thread)) })
     }
 
-    /// Counts a request, and has it written down if its distribution has a log. Never waits.
+    /// Counts a request, and has it written down if its distribution has a log. It waits for no disk.
     pub fn record(&self, account: Box<Account>) {
         let is_counted = account.viewer.is_some() || account.source != Source::Here;
         if is_counted || account.trace.is_some() {
-            self.shared.rings.push(account);
+            self.shared.shards.own().add(account, self.shared.traffic.is_watched());
         }
     }
 
@@ -106,11 +110,10 @@ impl Keeper {
         &self.shared.samples
     }
 
-    /// Requests that are missing since the start: those that came too fast, and those that the disk
+    /// Requests that access logs lack since the start: those that came too fast, and those that the disk
     /// refused.
     pub fn lost(&self) -> [u64; 2] {
-        let Shared { rings, lost_by_disk, .. } = &*self.shared;
-        [rings.lost(), lost_by_disk.load(Relaxed)]
+        [&self.shared.lost_by_shards, &self.shared.lost_by_disk].map(|count| count.load(Relaxed))
     }
 
     /// Writes down what there is, and ends.
@@ -127,19 +130,16 @@ impl Keeper {
 impl Shared {
     fn write(&self, mut writer: Writer, now: fn() -> (Moment, Duration)) {
         let (mut rounds, mut load, mut before) = (0, Load::default(), now().0);
-        let (mut accounts, mut lost) = (Vec::new(), 0);
         loop {
             let is_over = self.is_over.load(Relaxed);
             let (moment, wall) = now();
-            self.rings.drain(|account| {
-                let ended = account.began.plus(account.took);
-                accounts.push((account, wall.saturating_sub(moment.since(ended))));
-            });
-            self.traffic.add(&accounts);
-            self.samples.add(&accounts);
-            self.history.iter().for_each(|history| history.add(&accounts));
-            accounts.iter().for_each(|(account, ended)| writer.add(account, *ended));
-            accounts.clear();
+            for (sums, logged) in self.shards.take((moment, wall)) {
+                self.traffic.add(&sums);
+                self.samples.add(&sums);
+                self.history.iter().for_each(|history| history.add(&sums));
+                self.lost_by_shards.fetch_add(logged.lost, Relaxed);
+                writer.add(&sums, logged);
+            }
             rounds += 1;
             if rounds >= ROUNDS_TO_FLUSH || writer.is_full() || is_over {
                 rounds = 0;
@@ -147,11 +147,7 @@ impl Shared {
                 let had = moment.since(before) * processors();
                 self.traffic.load(wall, load.needed(), had);
                 before = moment;
-                let lost_before = std::mem::replace(&mut lost, self.rings.lost());
-                self.traffic.add_uncounted(wall, lost - lost_before);
-                self.history
-                    .iter()
-                    .for_each(|history| history.end_second(wall, lost - lost_before));
+                self.history.iter().for_each(|history| history.end_second(wall));
             }
             if is_over {
                 return;
@@ -179,14 +175,22 @@ fn processors() -> u32 {
 fn pack(directory: &Directory, files: &Receiver<PathBuf>) {
     loop {
         match files.recv_timeout(TIDY) {
-            Ok(file) => {
-                if let Err(error) = directory.pack(&file) {
-                    tracing::warn!(file = %file.display(), %error, "this log is not compressed");
+            Ok(file) => thread::scope(|scope| {
+                let helpers = (processors() / PROCESSORS_PER_PACKER).saturating_sub(1);
+                for other in files.try_iter().take(helpers as usize) {
+                    scope.spawn(move || pack_file(directory, &other));
                 }
-            }
+                pack_file(directory, &file);
+            }),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
         }
         directory.make_room();
+    }
+}
+
+fn pack_file(directory: &Directory, file: &Path) {
+    if let Err(error) = directory.pack(file) {
+        tracing::warn!(file = %file.display(), %error, "this log is not compressed");
     }
 }

@@ -1,11 +1,12 @@
 //! What a node reports: access logs, statistics of the last hour and their history, metrics,
 //! webhooks, and exporters for real-time logs (Kinesis) and traces (OTLP).
 //!
-//! A thread that answers requests only pushes the account of each into a ring of its own. One
-//! thread reads all rings, and does everything else. If it falls behind, accounts are lost and
-//! counted; nobody ever waits for it.
+//! The thread on which a request ends counts it and formats its log line, in a shard of its own. One
+//! thread merges the shards' sums, ranks a sample of the requests, and writes the files. Nobody waits
+//! for it: if it falls behind, totals stay exact, and lines that have no room are counted as lost.
 
-mod rings;
+mod sums;
+mod shard;
 mod line;
 mod columns;
 mod record;
@@ -27,14 +28,15 @@ pub mod webhook;
 #[cfg(test)]
 mod tests;
 
-pub use directory::Directory;
+pub use directory::{Directory, is_access_log};
 pub use endpoint::Endpoint;
-pub use history::{History, HistoryError, HistoryOptions, is_recorded};
+pub use history::{History, HistoryError, HistoryOptions};
 pub use keeper::{Keeper, Options};
 pub use kinesis::Streams;
 pub use line::new_request_id;
 pub use metrics::{Answers, Metrics, OriginReading, Readings};
 pub use otlp::{Traces, TracingSettings};
 pub use samples::Samples;
+pub use sums::{Sums, is_recorded};
 pub use traffic::Traffic;
 pub use writer::Sink;

@@ -129,13 +129,14 @@ impl Metrics {
         self.origins.set(readings);
     }
 
-    /// Sets the totals of each site, and what expires.
+    /// Sets the totals of each site, what expires, and what is wrong.
     pub fn observe_sites(
         &self,
         totals: BTreeMap<String, wire::history::Totals>,
         expiries: Vec<wire::incidents::Expiry>,
+        problems: wire::incidents::ProblemIds,
     ) {
-        self.sites.set(totals, expiries);
+        self.sites.set(totals, expiries, problems);
     }
 
     /// Sets the connectors that this node holds, of the tunnels with these `names`.

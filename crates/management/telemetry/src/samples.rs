@@ -9,7 +9,6 @@
 mod popular;
 mod repeats;
 
-use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
@@ -23,6 +22,7 @@ use ports::Account;
 use ports::account::{Clue, Target};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::sums::{SampledRequest, Sums};
 use popular::Popular;
 use repeats::Repeats;
 
@@ -158,19 +158,23 @@ impl Samples {
         }
     }
 
-    /// Counts requests, each with the time at which it ended, and remembers those with a clue.
-    pub(crate) fn add<A: Borrow<Account>>(&self, accounts: &[(A, Duration)]) {
+    /// Counts the requests of one round by their sample, and remembers those with a clue.
+    pub(crate) fn add(&self, sums: &Sums) {
         let mut inside = self.lock();
-        let accounts = accounts.iter().map(|(account, ended)| (account.borrow(), ended));
-        for (account, ended) in accounts.filter(|(account, _)| account.viewer.is_some()) {
+        for SampledRequest { account, ended, weight } in &sums.sample {
+            // The sample has all requests with a clue, whether they were drawn or not.
+            let weight = if account.clue.is_some() { 1 } else { *weight as u32 };
+            if weight == 0 || account.viewer.is_none() {
+                continue;
+            }
             let (Some(host), Some(path)) = (&account.host, &account.path) else { continue };
             let Some(target) = &account.target else { continue };
             if account.is_hit() {
                 let stem = account.stem.unwrap_or_else(|| evidence::stem(host, path));
-                self.popular.count(stem, *ended);
+                self.popular.count(stem, weight, *ended);
             }
             let at_ms = ended.saturating_sub(account.took).as_millis() as u64;
-            let (area, before) = inside.count(target, path, at_ms, account.is_hit());
+            let (area, before) = inside.count(target, path, at_ms, account.is_hit(), weight);
             if let Some(clue) = &account.clue
                 && self.want(clue.stem)
             {
@@ -206,9 +210,16 @@ impl Samples {
 }
 
 impl Inside {
-    /// Counts a request. Returns the number of its area, and how many were there before.
-    fn count(&mut self, target: &Target, path: &Path, now: u64, is_hit: bool) -> (u32, Counts) {
-        self.requests = self.requests.wrapping_add(1);
+    /// Counts so many `requests`. Returns the number of their area, and how many were there before.
+    fn count(
+        &mut self,
+        target: &Target,
+        path: &Path,
+        now: u64,
+        is_hit: bool,
+        requests: u32,
+    ) -> (u32, Counts) {
+        self.requests = self.requests.wrapping_add(requests);
         let (distribution, pattern) = (&target.distribution.name, &target.behavior().path_pattern);
         let directory = evidence::directory(path);
         let guess = &mut self.guesses.0[xxh3_64(directory.as_bytes()) as usize % GUESSES];
@@ -228,7 +239,7 @@ impl Inside {
         });
         let before = *counts;
         let count = if is_hit { &mut counts.hits } else { &mut counts.others };
-        *count = count.wrapping_add(1);
+        *count = count.wrapping_add(requests);
         (number, before)
     }
 

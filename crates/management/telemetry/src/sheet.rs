@@ -11,7 +11,6 @@ use std::time::Duration;
 use model::Logging;
 
 use crate::format;
-use crate::line::Line;
 
 /// Bytes of a file before the next one begins.
 const BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -44,12 +43,10 @@ impl Sheet {
         self.logging == *logging
     }
 
-    /// Adds a line, and returns its length.
-    pub(crate) fn add(&mut self, line: &Line<'_>) -> usize {
-        let before = self.lines.len();
-        format::write(self.logging.format, line, &mut self.lines);
-        self.count += 1;
-        self.lines.len() - before
+    /// Adds `text` with `count` lines.
+    pub(crate) fn add(&mut self, text: &[u8], count: u64) {
+        self.lines.extend_from_slice(text);
+        self.count += count;
     }
 
     /// Writes the lines. If that fails they are lost, and their number is returned.
@@ -94,6 +91,6 @@ fn open(path: &Path) -> io::Result<File> {
     }
 }
 
-fn hour(time: Duration) -> u64 {
+pub(crate) fn hour(time: Duration) -> u64 {
     time.as_secs() / 3_600
 }

@@ -13,7 +13,8 @@ use ports::account::{BrokenBy, TOLD, Target, Verdict};
 use ports::{Account, Channel, Said, Scheme};
 use serde_json::{Value, json};
 
-use crate::{Directory, Keeper, Options};
+use crate::shard::Shards;
+use crate::{Directory, Keeper, Options, Traffic};
 
 const ENDED: Duration = Duration::from_millis(1_766_552_400_250);
 
@@ -265,4 +266,38 @@ fn a_record_has_the_wanted_fields_in_cloudfronts_order() {
     assert!(fields[6].starts_with("user-agent:Mozilla") && !record.contains("c2Vjc"), "{record}");
     assert_eq!((fields.len(), fields[7]), (8, "-"));
     assert!(records.recv().is_err() && files(home.path()).is_empty());
+}
+
+#[test]
+fn totals_stay_exact_while_nothing_is_merged_and_lost_lines_are_counted() {
+    let shards = Shards::new(4, "edge-1", (Moment::START, ENDED));
+    let account = account(&json!({ "format": "json" }));
+    let answer = || (0..15_000).for_each(|_| shards.own().add(account.clone().into(), false));
+    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(answer))));
+    let traffic = Traffic::default();
+    let mut lines = 0;
+    let mut lost = 0;
+    for (sums, logged) in shards.take((Moment::START, ENDED)) {
+        traffic.add(&sums);
+        lines +=
+            logged.logs.iter().flat_map(|it| it.text.split_inclusive(|it| *it == b'\n')).count();
+        lost += logged.lost as usize;
+    }
+    assert_eq!((traffic.total().requests, traffic.total().bytes), (45_000, 45_000 * 60));
+    assert!(lost > 0 && lines + lost == 45_000, "{lines} {lost}");
+}
+
+#[test]
+fn requests_of_one_round_in_two_hours_go_to_two_files() {
+    let home = tempfile::tempdir().unwrap();
+    let keeper = keeper(home.path());
+    for millis in [900, 1_100, 1_200] {
+        let took = Duration::from_millis(millis);
+        keeper.record(Account { took, ..account(&json!({ "format": "json" })) }.into());
+    }
+    keeper.close();
+    let hour = |file: PathBuf| file.to_str().unwrap().rsplit('.').nth(2).unwrap().to_owned();
+    let mut hours = Vec::from_iter(files(home.path()).into_iter().map(hour));
+    hours.dedup();
+    assert_eq!(hours, ["2025-12-24-04", "2025-12-24-05"]);
 }

@@ -6,13 +6,10 @@
 mod urls;
 mod span;
 mod timeline;
-mod links;
-mod refusals;
-mod rules;
 pub(crate) mod watches;
 
-use std::borrow::Borrow;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -20,11 +17,13 @@ use model::DistributionName;
 use model::traffic::{Counts, Rank, Refusals, RuleCounts};
 use ports::account::Source;
 use ports::{Account, Trace};
+use wire::site_errors::{SITES_MAX, SiteErrors};
 use wire::timeline::{Links, Steps};
-use wire::traffic::{Ended, Figures, Hop, Wanted};
+use wire::traffic::{Ended, Figures, GetEndedOfSites, Hop};
 
-use links::LinkWindows;
-use rules::Rules;
+use crate::sums::links::LinkWindows;
+use crate::sums::rules::Rules;
+use crate::sums::{SampledRequest, SiteSums, Sums, answered};
 use span::Span;
 use timeline::Timeline;
 use watches::Watches;
@@ -33,16 +32,15 @@ use watches::Watches;
 const HOPS_MAX: usize = 256;
 /// Minutes that are kept.
 const MINUTES: u64 = 60;
-/// URLs that are looked at in one round, which is a fiftieth of a second.
-const URLS_AT_ONCE: usize = 64;
-/// One URL in so many is looked at in any case.
-const SAMPLED_MAX: usize = 32;
 /// Minutes that are counted together once they are past.
 const BLOCK: u64 = 5;
 
 /// What one node knows about its viewers' requests.
 #[derive(Default)]
-pub struct Traffic(Mutex<Inside>);
+pub struct Traffic {
+    inside: Mutex<Inside>,
+    is_watched: AtomicBool,
+}
 
 #[derive(Default)]
 struct Inside {
@@ -51,6 +49,8 @@ struct Inside {
     /// Oldest first.
     spans: Vec<Span>,
     timeline: Timeline,
+    /// Of all sites that have had a request within the window, however many they are.
+    errors: BTreeMap<DistributionName, SiteErrors>,
     links: LinkWindows,
     watches: Watches,
     /// The last traced requests, each with the number of its trace.
@@ -78,6 +78,15 @@ impl Traffic {
     /// The steps of this length, of some distributions or of all.
     pub fn timeline(&self, step_seconds: u32, names: Option<&BTreeSet<DistributionName>>) -> Steps {
         self.lock().timeline.steps(step_seconds, names)
+    }
+
+    /// The recent counts of the `wanted` sites, and of those with errors.
+    pub fn site_errors(&self, wanted: &[DistributionName]) -> Vec<(DistributionName, SiteErrors)> {
+        let inside = self.lock();
+        let failing = inside.errors.iter().filter(|(_, it)| !it.paths.is_empty());
+        let others = wanted.iter().filter_map(|name| inside.errors.get_key_value(name));
+        let all = failing.chain(others.filter(|(_, it)| it.paths.is_empty()));
+        all.take(SITES_MAX).map(|(name, it)| (name.clone(), it.clone())).collect()
     }
 
     /// Where requests have lately come from, and gone to.
@@ -108,20 +117,17 @@ impl Traffic {
         self.lock().rules.counts()
     }
 
-    /// Requests of the last minutes that came too fast to be counted.
-    pub fn uncounted(&self, minutes: u32) -> u64 {
-        self.lock().recent(minutes).map(|span| span.uncounted).sum()
-    }
-
     /// All requests since the node was started.
     pub fn total(&self) -> Counts {
         self.lock().total
     }
 
     /// The requests that were found for a watch since the last call, and how many there were
-    /// besides. `None` if there is no room for another watch.
-    pub fn ended(&self, watch: u64, wanted: Wanted, now: Duration) -> Option<(Vec<Ended>, u64)> {
-        self.lock().watches.take(watch, wanted, now)
+    /// besides. Without sites, it is for all. `None` if there is no room for another watch.
+    pub fn ended(&self, query: GetEndedOfSites, now: Duration) -> Option<(Vec<Ended>, u64)> {
+        let mut inside = self.lock();
+        self.is_watched.store(true, Relaxed);
+        inside.watches.take(query, now)
     }
 
     /// What this node did for the trace with this number, if that was lately.
@@ -131,31 +137,22 @@ impl Traffic {
         hops.map(|(_, hop)| hop.clone()).collect()
     }
 
-    /// Counts requests, with the time at which each ended. Of many at once, not every URL is looked
-    /// at; those that are weigh more.
-    pub(crate) fn add<A: Borrow<Account>>(&self, accounts: &[(A, Duration)]) {
-        let mut inside = self.lock();
-        let every = (accounts.len() / URLS_AT_ONCE).clamp(1, SAMPLED_MAX);
-        let mut weights = (0..every).map(|at| if at == 0 { every as u64 } else { 0 }).cycle();
-        // The counts of a distribution and minute are summed up first, since they are long lists.
-        let is_alike = |(one, ended): &(A, Duration), (other, later): &(A, Duration)| {
-            one.borrow().distribution == other.borrow().distribution
-                && ended.as_secs() / 60 == later.as_secs() / 60
-        };
-        for alike in accounts.chunk_by(is_alike) {
-            let mut counts = Counts::default();
-            for ((account, ended), weight) in alike.iter().zip(&mut weights) {
-                inside.add(account.borrow(), *ended, weight, &mut counts);
-            }
-            let (first, ended) = &alike[0];
-            inside.total.add(&counts);
-            inside.span(*ended).add_counts(first.borrow().distribution.as_ref(), &counts);
-        }
+    /// Whether anybody watches requests as they end.
+    pub(crate) fn is_watched(&self) -> bool {
+        self.is_watched.load(Relaxed)
     }
 
-    /// Notes that so many `requests` came too fast to be counted.
-    pub(crate) fn add_uncounted(&self, now: Duration, requests: u64) {
-        self.lock().span(now).uncounted += requests;
+    /// Merges the `sums` of one round.
+    pub(crate) fn add(&self, sums: &Sums) {
+        if sums.sites.is_empty() {
+            return;
+        }
+        let mut inside = self.lock();
+        inside.rules.join(&sums.rules);
+        inside.links.add(&sums.links, sums.ended.as_secs());
+        inside.span(sums.ended).add(sums);
+        sums.sites.iter().for_each(|site| inside.add_site(site, sums.ended.as_secs()));
+        sums.sample.iter().for_each(|request| inside.add_request(request));
     }
 
     /// Notes what the process needed of the machine in the time since the last call.
@@ -163,10 +160,11 @@ impl Traffic {
         let mut inside = self.lock();
         inside.span(now).load(needed, had);
         inside.watches.forget(now);
+        self.is_watched.store(!inside.watches.is_empty(), Relaxed);
     }
 
     fn lock(&self) -> MutexGuard<'_, Inside> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -178,29 +176,29 @@ impl Inside {
         self.spans.iter().filter(move |span| span.last_minute() >= first)
     }
 
-    /// Counts a request, also in `counts`, and its URL with this weight.
-    fn add(&mut self, account: &Account, ended: Duration, weight: u64, counts: &mut Counts) {
-        let is_fetch = account.source == Source::Origin && !account.collapsed;
-        counts.fetches += u64::from(is_fetch);
+    fn add_site(&mut self, site: &SiteSums, now: u64) {
+        self.total.add(&site.counts);
+        self.timeline.add(site, now);
+        self.watches.note_missed(site.name.as_ref(), site.dropped);
+        if let Some(name) = site.name.as_ref().filter(|_| site.counts.requests > 0) {
+            self.errors.entry(name.clone()).or_default().add_all(now, site.answers);
+        }
+    }
+
+    fn add_request(&mut self, SampledRequest { account, ended, weight }: &SampledRequest) {
         if let Some(trace) = account.trace {
             self.hops.truncate(HOPS_MAX - 1);
             self.hops.push_front((trace.id, hop(account, trace)));
         }
-        if account.viewer.is_some() {
-            counts.requests += 1;
-            counts.hits += u64::from(account.is_hit());
-            counts.errors += u64::from(account.status.is_server_error());
-            counts.bytes += account.sent_bytes;
-            counts.times.add(account.time_to_head);
-            if !account.is_hit() {
-                counts.miss_times.add(account.time_to_head);
-            }
-            self.watches.show(account, ended);
-            self.rules.add(account);
-            self.span(ended).add(account, weight);
+        if account.viewer.is_none() {
+            return;
         }
-        self.timeline.add(account, is_fetch, ended.as_secs());
-        self.links.add(account, ended.as_secs());
+        self.watches.show(account, *ended);
+        self.span(*ended).urls.add(account, *weight);
+        let failing = account.distribution.as_ref().filter(|_| account.status.is_server_error());
+        if let Some(errors) = failing.and_then(|name| self.errors.get_mut(name)) {
+            errors.add_path(answered(account));
+        }
     }
 
     /// Makes the last minute's URLs complete.
@@ -215,6 +213,8 @@ impl Inside {
             self.flush();
             self.fold(minute);
             self.timeline.expire(time.as_secs());
+            self.errors.values_mut().for_each(|site| site.expire(time.as_secs()));
+            self.errors.retain(|_, site| !site.steps.is_empty());
             self.spans.push(Span::new(minute));
         }
         let last = self.spans.len() - 1;

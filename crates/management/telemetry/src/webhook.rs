@@ -13,12 +13,14 @@ use serde_json::json;
 use sha2::Sha256;
 use wire::incidents::{DeliveryError, Incident, Message, Phase};
 
-use crate::endpoint::Endpoint;
+use crate::endpoint::{Endpoint, Response};
 use crate::line::Stamp;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Discord takes 2,000 characters, and ntfy 4,096 bytes.
 const TEXT_BYTES_MAX: usize = 1_900;
+/// How much of a receiver's error is shown.
+const REASON_BYTES_MAX: usize = 200;
 
 type Headers = Vec<(&'static str, String)>;
 
@@ -50,6 +52,7 @@ pub async fn deliver(
         .filter_map(|(name, value)| Some((HeaderName::from_static(name), value.try_into().ok()?)));
     let host =
         Host::parse(&url.server.domain_name).map_err(|_| failed("its host is not valid".into()))?;
+    let credentials = url.credentials;
     let endpoint = Endpoint { origin: url.server, host, path: url.target };
     let response = tokio::time::timeout(
         TIMEOUT,
@@ -62,12 +65,42 @@ pub async fn deliver(
     if response.status.is_success() {
         return Ok(());
     }
-    let retry_after =
-        response.headers.get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse::<f64>().ok());
+    let is_discord = to.format() == NotificationFormat::Discord && *message != Message::Heartbeat;
+    let reason = reason(&response.body, &[&endpoint.path, credentials.unwrap_or_default()]);
+    let reason = reason.map(|it| format!(": {it}")).unwrap_or_default();
     Err(DeliveryError {
-        cause: format!("the receiver answered {}", response.status),
-        retry_after_seconds: retry_after.unwrap_or_default().ceil() as u64,
+        cause: format!("the receiver answered {}{reason}", response.status),
+        retry_after_seconds: retry_after_seconds(&response, is_discord, &endpoint.path),
     })
+}
+
+/// Discord's API counts in milliseconds before its version 8, and a URL without a version is of 6.
+fn retry_after_seconds(response: &Response, is_discord: bool, path: &str) -> u64 {
+    let version = path.strip_prefix("/api/v").and_then(|it| it.split('/').next()?.parse().ok());
+    let per_second = if is_discord && version.unwrap_or(6) < 8 { 1_000.0 } else { 1.0 };
+    let given = response.headers.get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
+    f64::ceil(given.unwrap_or(0.0) / per_second) as u64
+}
+
+/// What a receiver says in its error, on one line. Some repeat the URL, which is a secret: so words
+/// are left out that contain any longer part of `secrets`.
+fn reason(body: &[u8], secrets: &[&str]) -> Option<String> {
+    let text = std::str::from_utf8(body).ok().filter(|it| !it.trim_start().starts_with('<'))?;
+    let object = serde_json::from_str::<serde_json::Value>(text).unwrap_or_default();
+    let named = ["message", "error", "detail"].into_iter().find_map(|key| object[key].as_str());
+    let decoded = secrets.iter().filter_map(|it| model::percent::decode_text(it));
+    let secrets =
+        Vec::from_iter(secrets.iter().map(|it| it.to_string()).chain(decoded.map(Into::into)));
+    let parts = secrets.iter().flat_map(|it| it.split(['/', '?', '&', '=', ':']));
+    let parts =
+        Vec::from_iter(parts.filter(|it| it.len() > 3 && !["webhook", "webhooks"].contains(it)));
+    let words = named.unwrap_or(text).split(|it: char| it.is_whitespace() || it.is_control());
+    let shown = words
+        .filter(|it| !it.is_empty())
+        .take(REASON_BYTES_MAX)
+        .map(|word| if parts.iter().any(|part| word.contains(part)) { "…" } else { word });
+    let line = Vec::from_iter(shown).join(" ");
+    (!line.is_empty()).then(|| line[..line.floor_char_boundary(REASON_BYTES_MAX)].to_owned())
 }
 
 /// Without a `phase`, it is a test.
@@ -137,14 +170,22 @@ fn line(
     bytes_max: usize,
 ) -> String {
     let Stamp { day, time, .. } = stamp(*began);
-    let when = match ended.filter(|_| phase == Some(Phase::Ended)) {
+    // The first sentence names the problem. The others have figures of its beginning.
+    let (what, details) = what.split_once(". ").unwrap_or((what, ""));
+    let (when, details) = match ended.filter(|_| phase == Some(Phase::Ended)) {
         Some(ended) => {
             let lasted = Duration::from_secs(ended.saturating_sub(*began));
-            format!(" (over after {})", model::duration::format(lasted, [100, 100, 48]))
+            (format!(" (over after {})", model::duration::format(lasted, [100, 100, 48])), "")
         }
-        None => format!(" (since {day} {time:.5} UTC)"),
+        None => (format!(" (since {day} {time:.5} UTC)"), details),
     };
-    what[..what.floor_char_boundary(bytes_max.saturating_sub(when.len()))].to_owned() + &when
+    let mut line =
+        what[..what.floor_char_boundary(bytes_max.saturating_sub(when.len()))].to_owned() + &when;
+    if !details.is_empty() {
+        line += &format!(". {details}");
+        line.truncate(line.floor_char_boundary(bytes_max));
+    }
+    line
 }
 
 fn stamp(seconds: u64) -> Stamp {
@@ -164,6 +205,53 @@ fn sign(secret: &str, content: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_discords_old_api_counts_in_milliseconds() {
+        let headers = [(RETRY_AFTER, 1_500.into())].into_iter().collect();
+        let response =
+            Response { status: http::StatusCode::TOO_MANY_REQUESTS, headers, body: vec![] };
+        for (is_discord, path, seconds) in [
+            (true, "/api/webhooks/1/a", 2),
+            (true, "/api/v6/webhooks/1/a", 2),
+            (true, "/api/v10/webhooks/1/a", 1_500),
+            (false, "/api/webhooks/1/a", 1_500),
+        ] {
+            assert_eq!(retry_after_seconds(&response, is_discord, path), seconds, "{path}");
+        }
+    }
+
+    #[test]
+    fn reason_is_one_line_without_the_url() {
+        for (body, expect) in [
+            ("no_service", Some("no_service")),
+            (r#"{"message": "Unknown Webhook", "code": 10015}"#, Some("Unknown Webhook")),
+            ("Cannot POST /hooks/s3cret\r\n\x1b[2J", Some("Cannot POST … [2J")),
+            (r#"{"error": "wrong key 'k3y-k3y' or pa55word"}"#, Some("wrong key … or …")),
+            ("no webhook webhook-t0ken", Some("no webhook …")),
+            ("<!doctype html>", None),
+            ("\n", None),
+        ] {
+            let found = reason(
+                body.as_bytes(),
+                &["/hooks/s3cret?key=k3y-k3y", "me:pa55word", "/webhook/webhook-t0ken"],
+            );
+            assert_eq!(found.as_deref(), expect);
+        }
+    }
+
+    #[test]
+    fn recovery_leaves_out_the_figures_of_the_beginning() {
+        let what = "viewers of shop get errors. 9 of 10 requests failed".into();
+        let it = Incident { id: "a".into(), began: 0, ended: Some(60), what, delivered: [].into() };
+        assert_eq!(
+            [Phase::Began, Phase::Ended].map(|phase| line(&it, Some(phase), 999)),
+            [
+                "viewers of shop get errors (since 1970-01-01 00:00 UTC). 9 of 10 requests failed",
+                "viewers of shop get errors (over after 60 s)"
+            ]
+        );
+    }
 
     #[test]
     fn chat_messages_fit_and_mention_nobody() {

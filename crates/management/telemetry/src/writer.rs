@@ -1,19 +1,18 @@
 //! Writes the access logs of all distributions.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::PathBuf;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use model::{DistributionName, RealTimeLogConfig};
-use ports::{Account, Said};
+use ports::Account;
 
 use crate::directory::Directory;
-use crate::line::{Line, Stamp};
-use crate::record;
+use crate::shard::{Lines, Logged};
 use crate::sheet::Sheet;
+use crate::sums::Sums;
 
 /// Bytes of lines in memory that are written before their second is over.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
@@ -28,69 +27,45 @@ pub trait Sink: Send {
 
 /// The logs that are being written.
 pub(crate) struct Writer {
-    edge: String,
     /// Where their files are. Without it, lines go to the standard output.
     directory: Option<Directory>,
     sink: Box<dyn Sink>,
     /// The oldest first. During a rollout, each version of `logging` has one.
     sheets: HashMap<DistributionName, Vec<Sheet>>,
     waiting: usize,
-    date: Stamp,
-    /// Of the last request: a random number, plus the number of requests.
-    id: u128,
-    dice: RandomState,
     /// Takes files that are complete.
     complete: Sender<PathBuf>,
 }
 
 impl Writer {
     pub(crate) fn new(
-        edge: String,
         directory: Option<Directory>,
         sink: Box<dyn Sink>,
         complete: Sender<PathBuf>,
     ) -> Writer {
-        let (sheets, date) = Default::default();
-        let dice = RandomState::new();
-        let id = u128::from(dice.hash_one(&edge)) << 64;
-        Writer { edge, directory, sink, sheets, waiting: 0, date, id, dice, complete }
+        Writer { directory, sink, sheets: HashMap::new(), waiting: 0, complete }
     }
 
-    /// Writes down a request that ended then, if its distribution has a log.
-    pub(crate) fn add(&mut self, account: &Account, ended: Duration) {
-        if account.trace.is_some() {
-            self.sink.trace(account, ended);
+    /// Takes the lines, records and traces of one round.
+    pub(crate) fn add(&mut self, sums: &Sums, logged: Logged) {
+        for traced in sums.sample.iter().filter(|it| it.account.trace.is_some()) {
+            self.sink.trace(&traced.account, traced.ended);
         }
-        let Account { said: Some(said), target: Some(target), .. } = account else { return };
-        self.date.turn(ended);
-        self.id += 1;
-        self.stream(account, said, ended);
-        let logging = target.distribution.logging.as_ref().filter(|logging| logging.enabled);
-        let Some(logging) = logging else { return };
-        let name = &target.distribution.name;
-        let sheets = self.sheets.entry(name.clone()).or_default();
-        let open = sheets.iter().rposition(|it| it.is_kept(logging) && !it.is_over(ended));
+        logged.records.into_iter().for_each(|(log, record)| self.sink.stream(&log, record));
+        logged.logs.into_iter().for_each(|lines| self.add_lines(lines));
+    }
+
+    fn add_lines(&mut self, Lines { site, logging, ended, text, count }: Lines) {
+        let sheets = self.sheets.entry(site.clone()).or_default();
+        let open = sheets.iter().rposition(|it| it.is_kept(&logging) && !it.is_over(ended));
         let at = open.unwrap_or_else(|| {
-            let names = (logging.prefix.as_str(), name.as_str());
+            let names = (logging.prefix.as_str(), site.as_str());
             let path = self.directory.as_ref().map(|directory| directory.file(names, ended));
-            sheets.push(Sheet::new(logging.clone(), path, ended));
+            sheets.push(Sheet::new(logging, path, ended));
             sheets.len() - 1
         });
-        let (edge, date, with_cookies) = (&self.edge, &self.date, logging.include_cookies);
-        let line = Line { account, said, edge, ended, date, id: self.id, with_cookies };
-        self.waiting += sheets[at].add(&line);
-    }
-
-    /// Hands over the record for a real-time log, if there is one and the dice say so.
-    fn stream(&mut self, account: &Account, said: &Said, ended: Duration) {
-        let Some(log) = &said.stream else { return };
-        let dice = self.dice.hash_one(self.id) % 100;
-        if dice >= u64::from(log.sampling_rate) {
-            return;
-        }
-        let (edge, date, id) = (&self.edge, &self.date, self.id);
-        let line = Line { account, said, edge, ended, date, id, with_cookies: true };
-        self.sink.stream(log, record::write(log, &line));
+        sheets[at].add(&text, count);
+        self.waiting += text.len();
     }
 
     /// Whether the lines in memory should be written at once.

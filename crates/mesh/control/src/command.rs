@@ -21,7 +21,7 @@ use crate::owners::Assignment;
 pub use crate::refusal::Refusal;
 use crate::times::Times;
 use crate::vault::NewVault;
-use crate::{acme, document, functions};
+use crate::{acme, dns, document, functions};
 
 pub use batch::{Batch, Change, Condition, Restore};
 pub use envelope::{Actor, Envelope};
@@ -219,6 +219,8 @@ pub enum Command {
     /// Every member has applied this position. The leader logs it for distributions with
     /// `when_fenced = "stale-if-error"`, which need protocol 5.
     AppliedByAll(LogPosition),
+    /// What the mesh knows about the records of a domain changes. It needs protocol 7.
+    Dns(dns::Change),
 }
 
 impl Command {

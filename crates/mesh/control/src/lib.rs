@@ -21,6 +21,7 @@ mod refusal;
 pub mod times;
 pub mod vault;
 pub mod acme;
+pub mod dns;
 pub mod addresses;
 pub mod functions;
 pub mod history;

@@ -56,6 +56,13 @@ impl Rollout {
     pub fn audience(&self) -> &Stage {
         self.plan.stages.get(self.stage as usize).unwrap_or(&Stage::Header)
     }
+
+    /// The site and the reason of the [`Verdict::Worse`] that has ended it, if one has.
+    pub fn failure(&self) -> Option<(&DistributionName, &str)> {
+        let (name, reason) =
+            self.end.as_ref().filter(|it| !it.is_promoted)?.reason.split_once(": ")?;
+        Some((self.distributions.iter().find(|it| it.as_str() == name)?, reason))
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -22,7 +22,7 @@ pub fn nearest_key(origin: &Origin) -> Option<String> {
     }
 }
 
-/// The key of the region that takes over while the nearest one has no live shield.
+/// The key of the region that takes over while the nearest one has no shield that is fit.
 pub fn standby_key(origin: &Origin) -> Option<String> {
     origin.shield.is_none().then(|| origin.route() + " standby")
 }

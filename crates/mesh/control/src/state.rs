@@ -10,6 +10,7 @@ mod admission;
 mod authorize;
 mod certificates;
 mod cloudfront;
+mod dns;
 mod downgrade;
 mod events;
 mod functions;
@@ -50,6 +51,7 @@ use crate::changes::Changes;
 use crate::command::{
     Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record, Refusal,
 };
+use crate::dns::ManagedName;
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::invalidation_batches::InvalidationBatches;
@@ -131,6 +133,7 @@ pub struct State {
     zone: Option<Zone>,
     /// The nodes to which no new viewers are sent, and since when.
     draining: OrdMap<NodeName, LogPosition>,
+    dns_names: OrdMap<Host, ManagedName>,
 }
 
 /// Checks whether a mesh without other distributions would accept `given` together.
@@ -378,6 +381,7 @@ impl State {
             Command::Drain(node) => self.drain(position, node),
             Command::Undrain(node) => self.undrain(node),
             Command::ServeZone(zone) => self.serve_zone(zone),
+            Command::Dns(change) => self.change_dns(position, change),
             Command::Rollout(step) => self.change_rollout(position, step, actor),
             Command::Functions(change) => self.change_functions(position, change),
             Command::Owners(assignments) => {

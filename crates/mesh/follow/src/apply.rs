@@ -10,11 +10,10 @@
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
-use control::{Envelope, Fingerprint, Outcome, Refusal, State};
+use control::{Outcome, Refusal, State};
 use model::LogPosition;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::position::Watermark;
@@ -31,8 +30,6 @@ const TAIL_ENTRIES_MAX: usize = 16_384;
 const TAIL_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// The number of bytes of entries sent to a child at once.
 const BATCH_BYTES: usize = 256 * 1024;
-/// The number of changed settings that are remembered.
-const SETTINGS_MAX: usize = 100;
 
 /// Why entries were not applied.
 #[derive(Debug, thiserror::Error)]
@@ -101,17 +98,7 @@ pub struct Replica {
     halted: OnceLock<Arc<Malformed>>,
     epoch: AtomicU16,
     changed: Signal,
-    settings: Mutex<VecDeque<Setting>>,
     flushes: Flushes,
-}
-
-/// A change of settings by an operator.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Setting {
-    /// When it was ordered, in time since 1970.
-    pub at: Duration,
-    /// What was changed.
-    pub what: String,
 }
 
 pub(crate) fn after(position: LogPosition) -> LogPosition {
@@ -224,7 +211,6 @@ impl Replica {
         for ((position, commands), entry) in decoded.commands.iter().zip(decoded.entries) {
             let outcome = state.apply(*position, commands);
             if *position > applied {
-                self.note_settings(commands, &outcome);
                 tail.push(*position, entry.clone());
             }
             state.take_flushes().into_iter().for_each(|flush| self.flushes.note(flush));
@@ -236,34 +222,9 @@ impl Replica {
         error.map_or(Ok(outcomes), Err)
     }
 
-    /// The last changes of settings that this node has seen, oldest first. It forgets them when it
-    /// restarts, except for those after its last snapshot.
-    pub fn settings(&self) -> Vec<Setting> {
-        let settings = self.settings.lock().unwrap_or_else(PoisonError::into_inner);
-        settings.iter().cloned().collect()
-    }
-
     /// The distributions that lost copies because the memory for their purges was full.
     pub fn flushes(&self) -> &Flushes {
         &self.flushes
-    }
-
-    /// Whether it may have forgotten changes of settings that are later than `since`.
-    pub fn lacks_settings_after(&self, since: Duration) -> bool {
-        let settings = self.settings.lock().unwrap_or_else(PoisonError::into_inner);
-        settings.len() >= SETTINGS_MAX && settings.front().is_some_and(|first| first.at > since)
-    }
-
-    fn note_settings(&self, commands: &[(Envelope, Fingerprint)], outcomes: &[Outcome]) {
-        for ((Envelope { id, command, .. }, _), outcome) in commands.iter().zip(outcomes) {
-            let changed = id.drawn_at().zip(command.settings());
-            let Some((at, what)) = changed.filter(|_| outcome.verdict.is_ok()) else { continue };
-            let mut settings = self.settings.lock().unwrap_or_else(PoisonError::into_inner);
-            if settings.len() >= SETTINGS_MAX {
-                settings.pop_front();
-            }
-            settings.push_back(Setting { at, what });
-        }
     }
 
     fn publish(&self, state: State) {
@@ -399,7 +360,7 @@ mod tests {
             times: Times::default(),
             secret: Secret::default(),
         };
-        Entry(vec![codec::encode(&Envelope::new(CommandId(id), command))]).encode()
+        Entry(vec![codec::encode(&control::Envelope::new(CommandId(id), command))]).encode()
     }
 
     #[test]

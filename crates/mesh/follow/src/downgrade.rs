@@ -12,7 +12,7 @@ use control::rollouts::Step;
 use control::{
     Actor, Batch, Change, Command, CommandId, DowngradeError, Envelope, Fingerprint, State,
 };
-use model::protocol::{IMAGE_URLS_PROTOCOL, Requirement};
+use model::protocol::{DNS_PROVIDERS_PROTOCOL, IMAGE_URLS_PROTOCOL, Requirement};
 use model::resource::Document;
 use model::{Invalidation, Moment, Scope};
 use policy::rules::purges::before_protocol_7;
@@ -79,6 +79,11 @@ fn encode_for(
     (id, actor): (CommandId, Option<&Actor>),
     command: &Command,
 ) -> Result<Bytes, SubmitError> {
+    let mut providers = changes(command).iter().filter_map(|it| it.document()?.as_dns_provider());
+    if providers.any(|it| it.credential().is_some()) {
+        let reason = "the log takes no credential of a DNS provider: write it with `shoal apply`";
+        return Err(SubmitError::Unacceptable(reason.to_owned()));
+    }
     let older = with_older_purges(state, command).filter(|_| match state.outcome(&id) {
         // A retry must have the bytes of the first attempt.
         Some(first) => Fingerprint::of(&encode_envelope(id, actor, command)) != first.fingerprint,
@@ -181,6 +186,9 @@ fn requirements(state: &State, command: &Command) -> Vec<Requirement> {
             Document::RedirectList(list) => all.extend(list.requirement()),
             Document::Token(it) if it.is_tunnel() => all.push(Requirement::of_key(5, "tunnel")),
             Document::Notification(_) => all.push(Requirement::new(6, "a notification")),
+            Document::DnsProvider(_) => {
+                all.push(Requirement::new(DNS_PROVIDERS_PROTOCOL, "a DNS provider"));
+            }
             _ => {}
         }
     }

@@ -178,6 +178,7 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         Command::Invite(_) | Command::Enrol { .. } => return refuse(&"a new node"),
         Command::Renew { node: other, .. } => return refuse(other),
         Command::AppliedByAll(_) => return refuse(&"other nodes"),
+        Command::Dns(change) if !change.is_by_operator => return refuse(&"other nodes"),
         Command::Join { member, .. } => lives(node, &member.name).then_some(&member.name),
         Command::Leave { name: other, .. } | Command::Revoke { name: other, .. } => Some(other),
         Command::Start { node: other, .. } | Command::Stop { node: other, .. } => Some(other),
@@ -203,6 +204,7 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         | Command::Drain(_)
         | Command::Undrain(_)
         | Command::ServeZone(_)
+        | Command::Dns(_)
         | Command::Functions(_)
         | Command::Apply(_)
         | Command::Rollout(_)

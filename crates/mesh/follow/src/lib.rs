@@ -62,7 +62,7 @@ use futures_util::future::{BoxFuture, join};
 use model::{Instance, LogPosition, Moment, NodeName};
 use wire::log::News;
 
-pub use apply::{ApplyError, Barrier, Needs, Replica, Setting, read_outcome};
+pub use apply::{ApplyError, Barrier, Needs, Replica, read_outcome};
 pub use concurrent::join_all;
 pub use confirm::{Confirm, confirm};
 pub use denials::{Denials, Denied};

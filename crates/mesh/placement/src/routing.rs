@@ -15,6 +15,7 @@ mod paths;
 mod busy;
 mod watch;
 mod announce;
+mod records;
 
 pub use announce::{Announcer, Door, Stand};
 pub use apart::Apart;
@@ -25,6 +26,7 @@ pub use known::{Known, Row};
 pub use last::Last;
 pub use paths::Paths;
 pub use place::Place;
+pub use records::{AddressHealth, AddressSelector, EdgeSurvey, Hold};
 pub use samples::Samples;
 pub use watch::{Sight, is_unreached, watchers};
 

@@ -27,7 +27,7 @@ const REPORT_DELAY: Duration = Duration::from_millis(8);
 
 /// Whether the connection has reports.
 pub(crate) fn is_used(lane: Lane, protocol: u16) -> bool {
-    lane == Lane::Bulk && protocol >= 4
+    lane != Lane::Control && protocol >= 4
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -31,7 +31,7 @@ use crate::pulse::Pulse;
 use crate::runtime::Batching;
 use crate::slot::{Link, Past, Slot};
 use crate::window::Budget;
-use crate::{code, socket};
+use crate::{code, socket, tls};
 
 /// How much earlier a node's private address is dialled. Traffic to it often costs less.
 const PRIVATE_HEAD_START: Duration = Duration::from_millis(20);
@@ -155,14 +155,18 @@ impl Dialler {
             Ok(made) => made,
             Err(error) => return self.missed(&slot, address, past, error),
         };
-        let stay = self.presence.enter(&acquaintance);
+        let stay = self.presence.register(&acquaintance);
         let name = acquaintance.peer.name.clone();
         let protocol = acquaintance.peer.protocol;
         debug!(peer = %name, %address, %lane, protocol, "connected");
         // An older program accepts no datagrams: without them it sends too little to be called
         // silent.
         let takes_signs = connection.max_datagram_size().is_some();
-        let pulse = (lane == Lane::Bulk && takes_signs).then(Pulse::new);
+        let pulse = match lane {
+            Lane::Control => None,
+            Lane::Bulk => takes_signs.then(Pulse::new),
+            Lane::Relay => Some(Pulse::continuous()),
+        };
         let outbox =
             credit::is_used(lane, protocol).then(|| Outbox::new(Arc::clone(&self.receive_windows)));
         let link = Arc::new(Link { connection, peer: acquaintance.peer, pulse, outbox });
@@ -178,7 +182,8 @@ impl Dialler {
         drop(stay);
         let past = Past { failures: 0, name: Some(name.clone()) };
         slot.fall(LinkError::Lost(end.clone()), Instant::now(), past);
-        if code::is_loss(&end) {
+        // The end of a connection for relayed requests comes late, when the peer may be back.
+        if code::is_loss(&end) && lane != Lane::Relay {
             debug!(peer = %name, %address, %lane, reason = %end, "connection lost");
             self.presence.report_at(&name, address);
         }
@@ -240,7 +245,10 @@ impl Dialler {
     ) -> Result<Dialled, LinkError> {
         let unreachable = |end| LinkError::Unreachable(address, end);
         let dial = async {
-            let config = self.config.read().expect("nothing panics while it is held").clone();
+            let mut config = self.config.read().expect("nothing panics while it is held").clone();
+            if lane == Lane::Relay {
+                tls::for_relay(&mut config);
+            }
             let dialled = endpoint.connect_with(config, address, COMMON_NAME);
             let connecting = dialled.map_err(|error| LinkError::Address(address, error))?;
             let connection = connecting.await.map_err(unreachable)?;

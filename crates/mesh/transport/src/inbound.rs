@@ -106,7 +106,7 @@ impl Host {
 
     async fn entertain(self: Arc<Self>, connection: Connection, guest: Acquaintance) {
         tls::welcome(&connection);
-        let stay = self.presence.enter(&guest);
+        let stay = self.presence.register(&guest);
         let guest = Arc::new(guest);
         let end = select! {
             end = self.streams(&connection, &guest) => end,
@@ -123,7 +123,7 @@ impl Host {
             let text = String::from_utf8_lossy(&close.reason);
             warn!(peer = %name, %address, "the peer refused the connection: {text:?}");
         }
-        if stay.leave() == Left::ForGood && code::is_loss(&end) {
+        if stay.is_some_and(|stay| stay.leave() == Left::ForGood) && code::is_loss(&end) {
             self.presence.report(name);
         }
     }

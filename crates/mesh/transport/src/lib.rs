@@ -2,8 +2,8 @@
 //! the messages mean.
 //!
 //! Every node has a certificate from the mesh's own authority with its name, region and tiers.
-//! There are two connections to each peer, one for control messages and one for bodies. Both begin
-//! with a hello, and each stream with its kind. Incoming messages go to a [`Service`]. A machine
+//! There are two connections to each peer, one for control messages and one for bodies, and a third to
+//! one that relays requests. Each begins with a hello, and each stream with its kind. Incoming messages go to a [`Service`]. A machine
 //! without a certificate can do nothing but ask for one ([`enrol()`]), or offer a [`tunnel`].
 //! This crate never decides about caching, membership or the log.
 

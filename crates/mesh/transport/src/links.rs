@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use model::limits::{FAREWELL, GOSSIP_BYTES_MAX};
 use model::sort::CollectTree;
 use model::{Instance, NodeName};
@@ -31,6 +32,7 @@ use crate::greet::Ourselves;
 use crate::identity::PeerIdentity;
 use crate::inbound::Host;
 use crate::presence::Presence;
+use crate::pulse::Pulse;
 use crate::runtime::Batching;
 use crate::service::{Directory, Service, WallClock};
 use crate::slot::Link;
@@ -196,6 +198,13 @@ impl Links {
     pub async fn open(&self, to: &Target, kind: Kind) -> Result<Channel, LinkError> {
         assert_eq!(kind.shape(), Shape::Channel, "{kind} is not a channel");
         self.link(to, kind.lane()).await?.open(kind).await
+    }
+
+    /// Whether the connection to `to` is open, and is not known to be silent. Otherwise it is dialled
+    /// in the background, if that is due.
+    pub fn is_open(&self, to: &NodeName, lane: Lane) -> bool {
+        let link = self.link_to_node(to, lane).now_or_never().and_then(Result::ok);
+        link.is_some_and(|link| !link.pulse.as_ref().is_some_and(Pulse::is_silent))
     }
 
     /// Whether a connection from a new port reaches this very `peer` at `address`.

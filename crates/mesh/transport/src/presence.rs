@@ -12,6 +12,7 @@ use model::limits::{FAILURES_QUEUED_MAX, MEMBERS_MAX};
 use model::{Instance, NodeName};
 use tokio::sync::{broadcast, watch};
 use tracing::{error, warn};
+use wire::hello::Lane;
 
 use crate::error::Refused;
 use crate::greet::{Acquaintance, Clock, Ourselves};
@@ -90,8 +91,13 @@ impl Presence {
         }
     }
 
-    /// Registers a new connection with a peer.
-    pub(crate) fn enter(self: &Arc<Self>, acquaintance: &Acquaintance) -> Stay {
+    /// Registers a new connection with a peer. One for relayed requests does not count, since it
+    /// outlasts the peer's process.
+    pub(crate) fn register(self: &Arc<Self>, acquaintance: &Acquaintance) -> Option<Stay> {
+        (acquaintance.lane != Lane::Relay).then(|| self.enter(acquaintance))
+    }
+
+    fn enter(self: &Arc<Self>, acquaintance: &Acquaintance) -> Stay {
         let PeerIdentity { name, instance, address, .. } = &acquaintance.peer;
         self.us.directory.note(&acquaintance.peer, *address);
         let mut peers = self.lock();

@@ -26,6 +26,8 @@ type Silence = Option<Duration>;
 #[derive(Debug)]
 pub(crate) struct Pulse {
     silence: watch::Sender<Silence>,
+    /// Whether it watches also while no stream waits.
+    is_continuous: bool,
 }
 
 /// Tells a waiting stream when the peer is silent.
@@ -36,11 +38,21 @@ pub(crate) struct Listener {
 
 impl Pulse {
     pub(crate) fn new() -> Pulse {
-        Pulse { silence: watch::Sender::new(None) }
+        Pulse { silence: watch::Sender::new(None), is_continuous: false }
     }
 
-    pub(crate) fn listener(&self) -> Listener {
-        Listener { silence: self.silence.subscribe() }
+    /// One for a connection whose streams outlast a silence, and must not be opened during one.
+    pub(crate) fn continuous() -> Pulse {
+        Pulse { is_continuous: true, ..Pulse::new() }
+    }
+
+    /// What a stream needs to end at a silence, if it is to.
+    pub(crate) fn listener(&self) -> Option<Listener> {
+        (!self.is_continuous).then(|| Listener { silence: self.silence.subscribe() })
+    }
+
+    pub(crate) fn is_silent(&self) -> bool {
+        self.silence.borrow().is_some()
     }
 
     /// Watches the connection for as long as it is polled.
@@ -50,7 +62,7 @@ impl Pulse {
         loop {
             sleep(PULSE_TICK).await;
             let passed = std::mem::replace(&mut last, Instant::now()).elapsed();
-            if self.silence.receiver_count() == 0 {
+            if !self.is_continuous && self.silence.receiver_count() == 0 {
                 // Whoever waits next finds out anew: the peer may be back by then.
                 self.silence.send_replace(None);
                 ear = Ear::default();
@@ -170,7 +182,7 @@ mod tests {
             never = pulse.listen(&pair.dialler) => match never {},
             () = async {
                 begins.await;
-                let silence = pulse.listener().silence().now_or_never();
+                let silence = pulse.listener().unwrap().silence().now_or_never();
                 assert_eq!(silence, None, "nobody has waited since");
             } => {}
         }
@@ -180,7 +192,7 @@ mod tests {
     async fn acknowledgements_are_signs_of_life_of_a_peer_without_answers() {
         let pair = pair().await;
         let pulse = Pulse::new();
-        let mut listener = pulse.listener();
+        let mut listener = pulse.listener().unwrap();
         let long = PULSE_PATIENCE * 3;
         tokio::select! {
             never = pulse.listen(&pair.dialler) => match never {},

@@ -38,7 +38,7 @@ impl Link {
     /// Opens a stream; waits while the peer's limit of streams is reached.
     pub(crate) async fn open(&self, kind: Kind) -> Result<Channel, LinkError> {
         let (send, receive) = self.connection.open_bi().await.map_err(LinkError::Lost)?;
-        let listener = self.pulse.as_ref().map(Pulse::listener);
+        let listener = self.pulse.as_ref().and_then(Pulse::listener);
         let mut channel =
             Channel::opened(send, receive, self.peer.protocol, self.connection.rtt(), listener);
         channel.sender.begin(kind);

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use model::limits::tunnels::{TUNNEL_IDLE, TUNNEL_UPLOAD_WINDOW_BYTES};
+use model::limits::tunnels::{RELAY_IDLE, TUNNEL_IDLE, TUNNEL_UPLOAD_WINDOW_BYTES};
 use model::limits::{
     CASTS_MAX, GREETING_WINDOW_BYTES, KEEP_ALIVE, LINK_UNREAD_BYTES_MAX, LINK_WINDOW_BYTES,
     PULSE_BYTES_MAX, SILENCE, STREAM_WINDOW_BYTES, STREAMS_MAX,
@@ -178,6 +178,13 @@ pub(crate) fn dialling(
     let mut config = ClientConfig::new(Arc::new(quic));
     config.transport_config(Arc::new(transport(0, 0)));
     Ok(config)
+}
+
+/// Changes the settings of [`dialling`] into those for relayed requests.
+pub(crate) fn for_relay(config: &mut ClientConfig) {
+    let mut transport = transport(0, 0);
+    transport.max_idle_timeout(RELAY_IDLE.try_into().ok());
+    config.transport_config(Arc::new(transport));
 }
 
 fn transport(streams: usize, casts: usize) -> TransportConfig {

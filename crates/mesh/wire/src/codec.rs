@@ -43,7 +43,7 @@ pub fn encode<T: Serialize>(message: &T) -> Bytes {
 }
 
 /// The same for a frequent message that mostly has no more than `bytes`, and is not kept.
-pub(crate) fn encode_within<T: Serialize>(bytes: usize, message: &T) -> Bytes {
+pub fn encode_within<T: Serialize>(bytes: usize, message: &T) -> Bytes {
     let mut out = Vec::with_capacity(bytes);
     out.push(VERSION);
     // `serialize_into` would first serialize the message once more, to check its size.

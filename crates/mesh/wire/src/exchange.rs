@@ -1,8 +1,8 @@
 //! Requests for objects from one tier to the next, and the heads of their responses. Body chunks
 //! follow as plain frames.
 //!
-//! Only GET and HEAD without content go to other nodes; the edge sends all other requests directly
-//! to the origin.
+//! Only GET and HEAD without content go to the next tier. The edge sends all other requests to the
+//! origin, directly or [through a relay](crate::relay).
 
 mod question;
 pub mod internal;
@@ -76,11 +76,13 @@ pub enum Failure {
     Duplicate,
     /// The viewer is to get the original of the image. Since protocol 6.
     Image(ImageFailure),
+    /// The target of a redirect has refused a slice, or its redirects do not end. Since protocol 7.
+    Redirect,
 }
 
 impl Failure {
     /// In the order of their codes.
-    const ALL: [Failure; 15] = [
+    const ALL: [Failure; 16] = [
         Failure::Unreachable,
         Failure::TimedOut,
         Failure::Misdirected,
@@ -96,6 +98,7 @@ impl Failure {
         Failure::Image(ImageFailure::Damaged),
         Failure::Image(ImageFailure::TooLarge),
         Failure::Image(ImageFailure::Overload),
+        Failure::Redirect,
     ];
 
     fn code(self) -> u8 {
@@ -196,11 +199,11 @@ pub enum Opening {
 /// Most questions and heads of answers have fewer bytes.
 const USUAL_BYTES: usize = 1024;
 
-type Fields<'a> = Vec<(Raw<'a>, Raw<'a>)>;
+pub(crate) type Fields<'a> = Vec<(Raw<'a>, Raw<'a>)>;
 
 /// Bytes that are neither copied nor, as serde would do with a slice, written one by one.
 #[derive(Deserialize)]
-struct Raw<'a>(&'a [u8]);
+pub(crate) struct Raw<'a>(pub(crate) &'a [u8]);
 
 impl Serialize for Raw<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -242,6 +245,9 @@ impl Answer {
                 Answer::Failed(Failure::TimedOut)
             }
             Answer::Failed(Failure::Duplicate) if protocol < 6 => Answer::Failed(Failure::Crowded),
+            Answer::Failed(Failure::Redirect) if protocol < 7 => {
+                Answer::Failed(Failure::Unreachable)
+            }
             answer => answer,
         }
     }
@@ -334,12 +340,12 @@ impl HeadWire<'_> {
     }
 }
 
-fn fields(headers: &HeaderMap) -> Fields<'_> {
+pub(crate) fn fields(headers: &HeaderMap) -> Fields<'_> {
     headers.iter().map(|(name, value)| (Raw(name.as_ref()), Raw(value.as_bytes()))).collect()
 }
 
 /// The `fields` of `frame`, whose memory their values share.
-fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed> {
+pub(crate) fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed> {
     if fields.len() > RESPONSE_FIELDS_MAX + HEADER_FIELDS_MAX {
         return Err(Malformed::Value("number of header fields"));
     }
@@ -469,6 +475,7 @@ mod tests {
             request_id: None,
             image: None,
             source_tags: None,
+            redirect_target: None,
             rule_headers: Some(Arc::new(value("credentials a=Yg"))),
         };
         let frame = asked.encode();
@@ -589,6 +596,19 @@ mod tests {
         asked.headers.metadata.image = model::image::Transform::parse("64,0,contain,75,webp");
         assert_eq!(Question::decode(&asked.encode_for(6).unwrap()).unwrap(), asked);
         assert_eq!(asked.encode_for(5), None);
+    }
+
+    #[test]
+    fn only_protocol_7_is_asked_for_the_target_of_a_redirect() {
+        use model::redirect::{Accepts, Location, RedirectTarget};
+        for accepts in [Accepts::Any, Accepts::Nothing, Accepts::Etag("\"1\"".parse().unwrap())] {
+            let location = Location::parse("https://b.example:8443/%7e?s=%2f").unwrap();
+            let mut question = question();
+            let target = RedirectTarget { location, accepts };
+            question.headers.metadata.redirect_target = Some(Arc::new(target));
+            assert_eq!(Question::decode(&question.encode_for(7).unwrap()).unwrap(), question);
+            assert_eq!(question.encode_for(6), None);
+        }
     }
 
     #[test]

@@ -43,7 +43,7 @@ impl fmt::Debug for Mesh {
     }
 }
 
-/// One of the two connections that a node has to a peer, so that bodies never delay control
+/// One of the connections that a node has to a peer, so that bodies never delay control
 /// messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Lane {
@@ -51,6 +51,8 @@ pub enum Lane {
     Control,
     /// Bodies.
     Bulk,
+    /// Relayed requests, since protocol 7. It outlasts a silence, since a write cannot be repeated.
+    Relay,
 }
 
 impl fmt::Display for Lane {
@@ -58,6 +60,7 @@ impl fmt::Display for Lane {
         f.pad(match self {
             Lane::Control => "control",
             Lane::Bulk => "bulk",
+            Lane::Relay => "relay",
         })
     }
 }
@@ -108,11 +111,15 @@ pub enum Kind {
     Transfer,
     /// One [`Observe`](crate::observation::Observe), since protocol 7.
     Observe,
+    /// One [request for an origin](crate::relay), since protocol 7.
+    Relay,
+    /// A [`Kind::Dial`] at a node that the sender does not reach, since protocol 7.
+    Detour,
 }
 
 impl Kind {
     /// All kinds, in the order of their bytes.
-    pub const ALL: [Kind; 16] = [
+    pub const ALL: [Kind; 18] = [
         Kind::Gossip,
         Kind::Raft,
         Kind::Submit,
@@ -129,6 +136,8 @@ impl Kind {
         Kind::Dial,
         Kind::Transfer,
         Kind::Observe,
+        Kind::Relay,
+        Kind::Detour,
     ];
 
     /// The byte that opens a stream of this kind.
@@ -150,6 +159,8 @@ impl Kind {
             Kind::Dial => 15,
             Kind::Transfer => 16,
             Kind::Observe => 17,
+            Kind::Relay => 18,
+            Kind::Detour => 19,
         }
     }
 
@@ -175,7 +186,8 @@ impl Kind {
             | Kind::Routing
             | Kind::Observe
             | Kind::Query => Lane::Control,
-            Kind::Exchange | Kind::Dial | Kind::Transfer => Lane::Bulk,
+            Kind::Exchange | Kind::Dial | Kind::Transfer | Kind::Detour => Lane::Bulk,
+            Kind::Relay => Lane::Relay,
         }
     }
 
@@ -194,7 +206,12 @@ impl Kind {
             | Kind::Routing
             | Kind::Observe
             | Kind::Query => Shape::Call,
-            Kind::Follow | Kind::Exchange | Kind::Dial | Kind::Transfer => Shape::Channel,
+            Kind::Follow
+            | Kind::Exchange
+            | Kind::Dial
+            | Kind::Transfer
+            | Kind::Relay
+            | Kind::Detour => Shape::Channel,
         }
     }
 }
@@ -218,6 +235,8 @@ impl fmt::Display for Kind {
             Kind::Dial => "dial",
             Kind::Transfer => "transfer",
             Kind::Observe => "observe",
+            Kind::Relay => "relay",
+            Kind::Detour => "detour",
         })
     }
 }
@@ -225,7 +244,7 @@ impl fmt::Display for Kind {
 /// The hello: the first message of a connection, and the positive answer to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
-    /// Which of the two connections this is.
+    /// Which of the connections this is.
     pub lane: Lane,
     /// The sender's mesh.
     pub mesh: Mesh,
@@ -432,7 +451,7 @@ mod tests {
         for kind in Kind::ALL {
             assert_eq!(
                 kind.lane() == Lane::Bulk,
-                matches!(kind, Kind::Exchange | Kind::Dial | Kind::Transfer),
+                matches!(kind, Kind::Exchange | Kind::Dial | Kind::Transfer | Kind::Detour),
                 "{kind}"
             );
         }

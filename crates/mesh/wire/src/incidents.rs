@@ -21,6 +21,14 @@ const LIMITS: Limits = Limits {
 pub struct GetNodeReport;
 query!("incidents.report", GetNodeReport => NodeReport, LIMITS.with_timeout(Duration::from_millis(900)));
 
+/// The problems that the node has last found, for the metrics of others. New in protocol 7.
+#[derive(Serialize, Deserialize)]
+pub struct GetProblems;
+query!("incidents.problems", GetProblems => ProblemIds, LIMITS);
+
+/// The ids of problems, each with its site if it has one.
+pub type ProblemIds = BTreeMap<String, Option<String>>;
+
 /// Has a node add these incidents to those that it stores. It responds with all.
 #[derive(Serialize, Deserialize)]
 pub struct SyncIncidents(pub Vec<Incident>);
@@ -36,7 +44,7 @@ query!("incidents.deliver", Deliver => Result<(), DeliveryError>, LIMITS.with_ti
 pub struct NodeReport {
     /// Sentences, by the ids of their problems.
     pub problems: BTreeMap<String, String>,
-    /// The certificates in its files.
+    /// The certificates in its files that expire soon; before protocol 7, all of them.
     pub expiries: Vec<Expiry>,
     /// The tokens with an expiry that it has accepted since its start.
     pub used_tokens: BTreeSet<String>,

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use model::limits::URL_BYTES_MAX;
 use model::limits::origins::ORIGINS_REPORT_BYTES_MAX;
-use model::{DistributionName, NodeName, Origin};
+use model::rollout::RolloutId;
+use model::{Distribution, DistributionName, NodeName, Origin};
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
@@ -44,7 +45,12 @@ pub struct Endpoint {
 impl Endpoint {
     /// That of `origin` for viewers with HTTPS.
     pub fn of(origin: &Origin) -> Endpoint {
-        let port = if origin.uses_tls(true) { origin.https_port } else { origin.http_port };
+        Endpoint::with_tls(origin, origin.uses_tls(true))
+    }
+
+    /// That of `origin` for requests with or without `tls`.
+    pub fn with_tls(origin: &Origin, tls: bool) -> Endpoint {
+        let port = if tls { origin.https_port } else { origin.http_port };
         Endpoint { domain_name: origin.domain_name.clone(), port, via: origin.via.clone() }
     }
 
@@ -53,6 +59,63 @@ impl Endpoint {
         self.via == origin.via && uses_tls_at(origin, &self.domain_name, self.port).is_some()
     }
 }
+
+/// Names one origin of one site to another node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OriginAddress {
+    /// The site.
+    pub site: DistributionName,
+    /// Its version, in a rollout.
+    pub version: RolloutId,
+    /// The id of the origin.
+    pub id: String,
+    /// Whether requests use TLS.
+    pub tls: bool,
+    endpoint: Endpoint,
+}
+
+impl OriginAddress {
+    /// That of `origin` in `site`.
+    pub fn of(site: &Distribution, origin: &Origin, tls: bool) -> OriginAddress {
+        OriginAddress {
+            site: site.name.clone(),
+            version: site.version,
+            id: origin.id.clone(),
+            tls,
+            endpoint: Endpoint::with_tls(origin, tls),
+        }
+    }
+
+    /// The origin in the receiver's copy of the `site`, if it is the same server there.
+    pub fn find_in<'a>(&self, site: &'a Distribution) -> Option<&'a Origin> {
+        let origin = site.origin_called(&self.id)?;
+        let has_scheme = [origin.uses_tls(false), origin.uses_tls(true)].contains(&self.tls);
+        (has_scheme && Endpoint::with_tls(origin, self.tls) == self.endpoint).then_some(origin)
+    }
+}
+
+/// A node's load on an origin, for the node that divides the adaptive limit. The response is its
+/// share, if the origin has a limit; or none at all, if no other node reports. Since protocol 7.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ReportLoad {
+    /// The sender.
+    pub node: NodeName,
+    /// The origin.
+    pub origin: OriginAddress,
+    /// Whether it is about pages, or about files.
+    pub is_pages: bool,
+    /// The time by the sender's monotonic clock.
+    pub clock_ms: u64,
+    /// The fills that await their response.
+    pub pending: u32,
+    /// Those that wait for their turn.
+    pub waiting: u32,
+    /// The ages of the oldest pending ones, in milliseconds.
+    pub oldest_ms: Vec<u32>,
+    /// How long ago each slow fill since the last report began and ended, and whether its latency counts.
+    pub ended_ms: Vec<([u32; 2], bool)>,
+}
+query!("origin.load", ReportLoad => Option<Option<u32>>, LIMITS.with_timeout(Duration::from_secs(1)));
 
 /// Whether `origin` speaks TLS at this address; `None` if it is not asked there.
 pub fn uses_tls_at(origin: &Origin, domain_name: &str, port: u16) -> Option<bool> {
@@ -70,6 +133,11 @@ query!("origin.probe", ProbeOrigin => bool, LIMITS);
 #[derive(Serialize, Deserialize)]
 pub struct GetOriginRtt(pub Endpoint);
 query!("origin.rtt", GetOriginRtt => Option<Duration>, LIMITS);
+
+/// The sites for which the node has a folder or socket. Since protocol 7.
+#[derive(Serialize, Deserialize)]
+pub struct GetLocalOrigins;
+query!("origin.local", GetLocalOrigins => Vec<String>, LIMITS.with_timeout(Duration::from_secs(1)));
 
 /// The origins to which the node cannot connect, although another one can.
 #[derive(Serialize, Deserialize)]

@@ -30,7 +30,8 @@ impl Protocols {
     /// questions for objects have a mode, and all queries share one kind of stream. Since 5, a
     /// question can name the viewer's URL, resources have owners, and nodes connect to origins for
     /// each other. Since 6, voters ask for pre-votes, origins get their nearest shields, and
-    /// entries move between caches. Since 7, a purge can cover a path with every query.
+    /// entries move between caches. Since 7, a purge can cover a path with every query, and
+    /// shields relay passes and writes.
     pub const ALL: Protocols = Protocols { oldest: 2, newest: 7 };
 
     /// The range from `oldest` to `newest`; none if it is empty.

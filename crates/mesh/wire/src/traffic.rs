@@ -1,7 +1,9 @@
 //! Queries about the requests of viewers, sent while an operator watches.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use model::DistributionName;
 use model::behavior::PathPattern;
 use model::evidence::Evidence;
 use model::limits::URL_BYTES_MAX;
@@ -68,6 +70,16 @@ pub struct GetEnded {
 }
 query!("traffic.ended", GetEnded => (Vec<Ended>, u64), LIMITS);
 
+/// [`GetEnded`] for some sites only. Such watches have limits of their own. New in protocol 7.
+#[derive(Serialize, Deserialize)]
+pub struct GetEndedOfSites {
+    pub query: GetEnded,
+    pub sites: BTreeSet<DistributionName>,
+    /// Whether the caller's token is limited to sites.
+    pub is_scoped: bool,
+}
+query!("traffic.ended-of-sites", GetEndedOfSites => (Vec<Ended>, u64), Limits { request_bytes: 1024 * 1024, ..LIMITS });
+
 /// What the node did for the trace with this id.
 #[derive(Serialize, Deserialize)]
 pub struct GetHops(pub u128);
@@ -124,7 +136,7 @@ pub struct Health {
     pub refusals: Refusals,
     /// Whether it is an edge without a countries file.
     pub lacks_countries: bool,
-    /// Requests of the wanted minutes that came too fast to be counted.
+    /// Requests of the wanted minutes that came too fast to be counted. Only 0.5 and earlier lose any.
     pub uncounted: u64,
 }
 

@@ -97,6 +97,16 @@ pub struct Dial {
     pub port: u16,
 }
 
+/// The first frame of a [`Kind::Detour`](crate::hello::Kind::Detour).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DetourDial {
+    /// The node that connects to the origin.
+    pub node: NodeName,
+    /// What that node is asked.
+    pub dial: Dial,
+}
+
+message!(DetourDial, TUNNEL_MESSAGE_BYTES_MAX);
 message!(ConnectorHello, TUNNEL_MESSAGE_BYTES_MAX);
 message!(Heartbeat, TUNNEL_MESSAGE_BYTES_MAX);
 message!(Welcome, TUNNEL_MESSAGE_BYTES_MAX);
@@ -106,6 +116,25 @@ message!(Dial, TUNNEL_MESSAGE_BYTES_MAX);
 pub fn mark(secret: &Secret, tunnel: &str) -> u32 {
     (secret.mark(tunnel) >> 40) as u32
 }
+
+/// Whether the responding node reaches this one. Since protocol 7.
+#[derive(Serialize, Deserialize)]
+pub struct ReachesNode(pub NodeName);
+query!(
+    "detour.reaches",
+    ReachesNode => bool,
+    Limits { request_bytes: 256, response_bytes: 16, timeout: Duration::from_secs(2) }
+);
+
+/// The nodes that the responding one reaches only through another, each with that one. Since
+/// protocol 7.
+#[derive(Serialize, Deserialize)]
+pub struct GetDetours;
+query!(
+    "detour.list",
+    GetDetours => Vec<(NodeName, NodeName)>,
+    Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_millis(900) }
+);
 
 /// The connectors that a node holds.
 #[derive(Serialize, Deserialize)]

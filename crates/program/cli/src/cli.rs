@@ -2,6 +2,7 @@
 
 mod case;
 mod help;
+mod sites;
 
 use std::process::ExitCode;
 
@@ -12,12 +13,13 @@ use serde_json::json;
 use crate::client::{Globals, Refused, Unfinished};
 use crate::command::{
     addresses, advise, announce, apply, audit, backup, ca, cache, completions, decrypt, delete,
-    drain, explain, function, get, history, import, invalidations, invite, kv, man, move_node,
-    purge, recover, reload, renew, restart, restore, retire, rollout, route, run_node, serve, sign,
-    status, tail, test, token, top, trace, tunnel, warm,
+    dns, drain, explain, function, get, history, import, invalidations, invite, kv, man, move_node,
+    purge, recover, reload, renew, restart, restore, retire, rollout, route, run_node, serve,
+    service, sign, status, tail, test, token, top, trace, tunnel, warm,
 };
 use local::demo;
 use model::redact;
+use sites::SiteDomains;
 use terminal::{escape, output};
 
 /// A CDN that you run yourself: a mesh of equal nodes with three cache tiers.
@@ -35,6 +37,8 @@ struct Arguments {
 enum Command {
     Demo(demo::Arguments),
     Serve(serve::Arguments),
+    Folder(serve::add_folder::Arguments),
+    Service(service::Arguments),
     Invite(invite::Arguments),
     Move(move_node::Arguments),
     Node(Box<run_node::Arguments>),
@@ -76,6 +80,7 @@ enum Command {
     Explain(explain::Arguments),
     Advise(advise::Arguments),
     Route(route::Arguments),
+    Dns(dns::Arguments),
     Retire(retire::Arguments),
     Drain(drain::Arguments),
     Undrain(drain::UndrainArguments),
@@ -95,7 +100,8 @@ pub fn main(long_version: &'static str) -> ExitCode {
     if let Some(code) = images::run_if_worker() {
         return code;
     }
-    let Arguments { command, globals } = match parse(long_version) {
+    let domains = SiteDomains::default();
+    let Arguments { command, globals } = match parse(long_version, &domains) {
         Ok(arguments) => arguments,
         Err(ended) => return ended,
     };
@@ -111,7 +117,14 @@ pub fn main(long_version: &'static str) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let outcome = match runtime {
         Ok(runtime) => {
-            let outcome = runtime.block_on(run(command, &globals));
+            let outcome = runtime.block_on(async {
+                match domains.resolve(&globals.admin).await?.then(|| parse(long_version, &domains))
+                {
+                    None => run(command, &globals).await,
+                    Some(Ok(with_names)) => run(with_names.command, &globals).await,
+                    Some(Err(ended)) => Ok(ended),
+                }
+            });
             // Blocking work (a disk sync, a name look-up) must not hold up the exit.
             runtime.shutdown_background();
             outcome.map_err(node::restart::if_asked)
@@ -138,8 +151,8 @@ pub fn main(long_version: &'static str) -> ExitCode {
 
 /// Parses the command line. For `--help` and mistakes, prints the text and returns the exit code: 1
 /// for mistakes, and not 2 as usual, since that means that something may have changed.
-fn parse(long_version: &'static str) -> Result<Arguments, ExitCode> {
-    let parsed = definition().version(long_version).try_get_matches();
+fn parse(long_version: &'static str, domains: &SiteDomains) -> Result<Arguments, ExitCode> {
+    let parsed = domains.accepted_by(definition()).version(long_version).try_get_matches();
     let parsed = parsed.and_then(|found| Arguments::from_arg_matches(&found));
     parsed.map_err(|error| {
         let is_json = std::env::args_os().any(|argument| argument == "--json");
@@ -163,6 +176,8 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
     match command {
         // These choose their exit code.
         Command::Demo(arguments) => demo::run(arguments),
+        Command::Service(arguments) => Box::pin(service::run(arguments, globals)),
+        Command::Drain(arguments) => Box::pin(drain::run(arguments, globals)),
         Command::Restart(arguments) => Box::pin(restart::run(arguments, globals)),
         Command::Apply(arguments) => Box::pin(apply::run(arguments, globals)),
         Command::Rollout(arguments) => Box::pin(rollout::run(arguments, globals)),
@@ -177,6 +192,7 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
         Command::Invite(arguments) => done(invite::run(arguments, globals)),
         Command::Move(arguments) => done(move_node::run(arguments, globals)),
         Command::Node(arguments) => done(run_node::run(*arguments, globals)),
+        Command::Folder(arguments) => done(serve::add_folder::run(arguments, globals)),
         Command::Reload(reload::Arguments {}) => done(reload::run(globals)),
         Command::Ca(arguments) => done(async move { ca::run(&arguments, globals).await }),
         Command::Recover(arguments) => done(recover::run(arguments, globals)),
@@ -205,7 +221,7 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
         Command::Explain(arguments) => done(explain::run(arguments, globals)),
         Command::Advise(arguments) => done(advise::run(arguments, globals)),
         Command::Retire(arguments) => done(retire::run(arguments, globals)),
-        Command::Drain(arguments) => done(drain::run(arguments, globals)),
+        Command::Dns(arguments) => done(dns::run(arguments, globals)),
         Command::Undrain(arguments) => done(drain::undrain(arguments, globals)),
         Command::Announce(arguments) => done(announce::run(arguments)),
         Command::Completions(arguments) => {

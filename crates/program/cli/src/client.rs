@@ -321,6 +321,11 @@ fn token_variable() -> Option<String> {
     value.map(|value| value.to_string_lossy().into_owned())
 }
 
+/// As `serde_json::from_value`, which would compile a second parser for each type of a response.
+pub(crate) fn from_value<T: DeserializeOwned>(value: &serde_json::Value) -> serde_json::Result<T> {
+    serde_json::from_slice(value.to_string().as_bytes())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

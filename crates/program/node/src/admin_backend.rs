@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use consensus::Group;
 use control::{Command, CommandId, State};
-use follow::{Credentials, Denials, Progressed, Receipt, Setting, SubmitError};
+use follow::{Credentials, Denials, Progressed, Receipt, SubmitError};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use gateway::Pair;
@@ -130,11 +130,6 @@ impl manage::Log for Backend {
     fn applied_at(&self, position: LogPosition) -> Option<Duration> {
         let ago = Machine.now().since(self.services.follow.when_applied(position)?);
         Machine.since_1970().checked_sub(ago)
-    }
-
-    fn settings(&self, since: Duration) -> (Vec<Setting>, bool) {
-        let replica = &self.services.follow.replica;
-        (replica.settings(), replica.lacks_settings_after(since))
     }
 }
 

@@ -89,6 +89,8 @@ pub struct Config {
     pub(crate) https_public_port: Option<u16>,
     /// The program that changes the DNS, for certificates that need it.
     pub(crate) dns_hook: Option<PathBuf>,
+    /// The program for DNS providers of the kind `program`.
+    pub(crate) dns_program: Option<PathBuf>,
     /// The files of the certificates for these viewers.
     pub(crate) certificates: Vec<CertificateFile>,
     /// File with the countries of viewers' addresses.
@@ -178,9 +180,8 @@ impl Config {
         let lease = flags.lease.map(Bounded::from).or(file.mesh.lease_seconds);
         let times = times(lease, flags.recheck.map(Bounded::from).or(file.mesh.recheck_seconds))?;
         let mut warnings = Vec::new();
-        let history = file.logs.history(&data_dir)?;
-        let access_logs = file.logs.directory(&data_dir)?;
         let cache = file.cache.settings(flags.memory_mib, flags.disk_gib, &data_dir)?;
+        let (history, access_logs) = file.logs.settings(&data_dir, &cache.disks)?;
         let config = Config {
             times,
             purge_quota: purges::quota(file.mesh.purge_records)?,
@@ -203,6 +204,7 @@ impl Config {
             https_public_port: (file.https.public_port)
                 .and_then(|it| it.or_warn("https.public_port", &mut warnings)),
             dns_hook: file.https.dns_hook,
+            dns_program: flags.dns_program.or(file.routing.dns_program.clone()),
             certificates: certificates(file.https.certificate),
             limits: limits(&file.http, &mut warnings),
             proxy_protocol: proxy_protocol(&file.http)?,
@@ -238,7 +240,10 @@ impl Config {
             data_dir,
         };
         let given = file.local_origins.into_iter().chain(flags.local_origin).collect();
-        Ok(Config { local_origins: local_origins::read(given, &config, flags.config)?, ..config })
+        let allowed =
+            file.local_origins_allow.into_iter().chain(flags.local_origin_allow).collect();
+        let local_origins = local_origins::read(given, &allowed, &config, flags.config)?;
+        Ok(Config { local_origins, ..config })
     }
 }
 

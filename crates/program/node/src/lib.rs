@@ -10,6 +10,7 @@ mod listeners;
 mod services;
 mod queries;
 mod routing;
+mod dns_records;
 mod serving;
 mod cluster;
 mod mesh;

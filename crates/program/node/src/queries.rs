@@ -1,6 +1,7 @@
 //! The handlers of all queries, from peers and from this node, with one file for each topic.
 
 pub(crate) mod caches;
+mod dns;
 mod explain;
 mod history;
 mod incidents;
@@ -32,6 +33,7 @@ use wire::traffic::GetKeyErrors;
 use crate::cluster::clock::Skew;
 use crate::data::access_keys::AccessKeys;
 use crate::data::incidents_file::IncidentsFile;
+use crate::dns_records::DnsRecords;
 use crate::mesh::peer_drain::PeerDrain;
 use crate::mesh::relay::Relay;
 use crate::pki::certify::Certifier;
@@ -45,7 +47,7 @@ use crate::serving::journal::Journal;
 /// What the handlers read.
 pub(crate) struct Sources {
     pub(crate) member: adapters::Node,
-    pub(crate) voter_secrets: [Arc<dyn VoterSecret>; 2],
+    pub(crate) voter_secrets: [Arc<dyn VoterSecret>; 3],
     pub(crate) clock_skew: Arc<std::sync::Mutex<Option<Skew>>>,
     pub(crate) peer_drain: Arc<PeerDrain>,
     pub(crate) world: Arc<World>,
@@ -65,6 +67,7 @@ pub(crate) struct Sources {
     pub(crate) certificates: Arc<OnceLock<Arc<gateway::Certificates>>>,
     pub(crate) papers: Arc<Papers>,
     pub(crate) access_keys: Arc<AccessKeys>,
+    pub(crate) dns_records: Arc<DnsRecords>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
     pub(crate) relay: Arc<Relay>,
     pub(crate) origins: ::origins::Outbound,
@@ -73,6 +76,7 @@ pub(crate) struct Sources {
 pub(crate) fn handlers(sources: Sources) -> Handlers {
     let (mut handlers, node) = (Handlers::default(), Arc::new(sources));
     caches::register(&mut handlers, &node);
+    dns::register(&mut handlers, &node);
     explain::register(&mut handlers, &node);
     history::register(&mut handlers, &node.history);
     incidents::register(&mut handlers, &node);

@@ -1,10 +1,11 @@
 //! Assembles the services of a node, `serve` for requests and `follow` for commands, with their
 //! ports.
 
+mod journal;
+
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use adapters::{CachePort, Ledger};
 use anyhow::Context;
@@ -15,14 +16,10 @@ use follow::nodes::Nodes;
 use follow::{Follow, Ports};
 use gateway::WatchedCertificate;
 use membership::{Gossip, Neighbours};
-use model::evidence::Room;
-use model::{Member, RealTimeLogConfig, Tier};
 use origins::{Outbound, Reach};
 use placement::routing::Last;
-use ports::Account;
 use serve::{Flights, World};
 use storage::Store;
-use telemetry::{Streams, Traces};
 use tokio::sync::watch;
 use wire::gossip::Delivery;
 
@@ -31,7 +28,9 @@ use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
 use crate::config::{Config, OriginSettings};
 use crate::data::access_keys::{AccessKeys, SharedKeys};
+use crate::data::dns_credentials::DnsCredentials;
 use crate::data::incidents_file::IncidentsFile;
+use crate::dns_records::DnsRecords;
 use crate::mesh::commands::Commands;
 use crate::mesh::connectors::Connectors;
 use crate::mesh::dispatcher::Parts;
@@ -39,7 +38,7 @@ use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
 use crate::mesh::nodes::MeshNodes;
 use crate::mesh::peer_drain::PeerDrain;
-use crate::mesh::relay::Relay;
+use crate::mesh::relay::{LocalOrigins, Relay};
 use crate::pki::certificate_wait::CertificateWait;
 use crate::pki::certify::Certifier;
 use crate::pki::certify::enrolment::SecretEnrolment;
@@ -58,6 +57,7 @@ use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
 use crate::system::files;
 use crate::system::host::Machine;
+use journal::journal;
 
 /// The parts that answer viewers, peers and operators.
 pub(crate) struct Services {
@@ -105,6 +105,8 @@ pub(crate) struct Services {
     pub(crate) access_keys: Arc<AccessKeys>,
     /// Answers such requests for other nodes. It is set once it is built on these services.
     pub(crate) manager: Arc<OnceLock<manage::Manager>>,
+    /// Keeps the records at DNS providers while this node leads.
+    pub(crate) dns_records: Arc<DnsRecords>,
     /// Seals and opens the secrets in the log.
     pub(crate) vault: Arc<Vault>,
     /// The certificates that it shows to viewers, if it has a port for HTTPS.
@@ -130,9 +132,13 @@ impl Services {
     }
 
     /// All that only voters hold.
-    pub(crate) fn voter_secrets(&self) -> [Arc<dyn adapters::secrets::VoterSecret>; 2] {
+    pub(crate) fn voter_secrets(&self) -> [Arc<dyn adapters::secrets::VoterSecret>; 3] {
         let access_keys = SharedKeys { keys: self.access_keys.clone(), nodes: self.nodes.clone() };
-        [self.certifier.clone(), Arc::new(access_keys)]
+        [
+            self.certifier.clone(),
+            Arc::new(access_keys),
+            Arc::new(self.dns_records.credentials.clone()),
+        ]
     }
 
     /// Creates the services with their ports, and lets them answer peers.
@@ -171,6 +177,7 @@ impl Services {
                 links: foundation.links.clone(),
                 nodes: nodes.clone(),
                 outliers: outliers.clone(),
+                relay: relay.clone(),
             }),
             outliers,
             origins: serve::OriginClient::new(origins),
@@ -196,8 +203,11 @@ impl Services {
             Edge::new(world.clone(), edge_ports, files::websockets(config.limits.connections));
         let routing = routing(config, foundation, &follow, (&gossip, &neighbours), countries);
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
+        let dns_records =
+            dns_records(config, foundation, &follow, (&gossip, &neighbours), &outbound)?;
         let group = foundation.raft.group.clone();
         let services = Services {
+            dns_records: Arc::new(dns_records),
             access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
             manager: Arc::default(),
             peer_drain: Arc::default(),
@@ -261,6 +271,7 @@ impl Services {
             certificates: self.certificates.clone(),
             papers: foundation.papers.clone(),
             access_keys: self.access_keys.clone(),
+            dns_records: self.dns_records.clone(),
             manager: self.manager.clone(),
             relay: self.relay.clone(),
             origins: origins.clone(),
@@ -286,6 +297,8 @@ fn relay(
     nodes: Arc<dyn Nodes>,
 ) -> Relay {
     let Foundation { me, replica, links, .. } = foundation;
+    let local_origins = Arc::new(LocalOrigins::default());
+    local_origins.replace(&config.local_origins);
     Relay {
         me: me.clone(),
         connectors: Arc::new(Connectors::new(me.name.clone(), replica.clone(), nodes.clone())),
@@ -294,10 +307,11 @@ fn relay(
         gossip: gossip.clone(),
         neighbours: neighbours.clone(),
         links: links.clone(),
-        local_origins: config.local_origins.clone(),
+        local_origins,
         avoided: Arc::default(),
         open: Mutex::default(),
         pauses: Default::default(),
+        detours: Default::default(),
     }
 }
 
@@ -347,61 +361,24 @@ fn routing(
     Routing { measurements, guide: Arc::new(guide), queries: Arc::default() }
 }
 
-/// Counts requests, and writes them down or has them sent through `origins`.
-fn journal(
+fn dns_records(
     config: &Config,
-    me: &Member,
-    metrics: &Arc<telemetry::Metrics>,
-    canary: &Arc<Canary>,
-    origins: Arc<dyn ports::Origins>,
-    countries: Arc<Atlas>,
-) -> anyhow::Result<Arc<Journal>> {
-    let history = Arc::new(telemetry::History::new(&config.history, countries));
-    let lost = Arc::new(AtomicU64::new(0));
-    let node = config.name.as_str().to_owned();
-    let traces = config.tracing.clone();
-    let traces = traces.map(|to| Traces::new(to, node.clone(), origins.clone()));
-    let streams = Streams::new(origins, config.origins.credentials()?, lost.clone());
-    let access_logs = telemetry::Keeper::start(telemetry::Options {
-        edge: node,
-        directory: config.access_logs.clone(),
-        sink: Box::new(Elsewhere { streams, traces }),
-        history: Some(history.clone()),
-        room: Room {
-            memory_bytes: config.cache.memory_bytes,
-            disk_bytes: config.cache.disks.iter().map(|disk| disk.bytes).sum(),
-        },
-        now: || (Machine.now(), Machine.since_1970()),
-    })?;
-    let traced = config.tracing.as_ref().map_or(0.0, |tracing| tracing.share);
-    let lacks_countries = me.tiers.contains(Tier::Edge) && config.countries_file.is_none();
-    let (metrics, canary) = (metrics.clone(), canary.clone());
-    Ok(Arc::new(Journal::new(
-        metrics,
-        canary,
-        (access_logs, lost),
-        history,
-        traced,
-        lacks_countries,
-    )))
-}
-
-/// Where records of requests are sent.
-struct Elsewhere {
-    streams: Streams,
-    traces: Option<Traces>,
-}
-
-impl telemetry::Sink for Elsewhere {
-    fn stream(&mut self, log: &RealTimeLogConfig, record: Vec<u8>) {
-        self.streams.send(log, record);
-    }
-
-    fn trace(&mut self, account: &Account, ended: Duration) {
-        if let Some(traces) = &self.traces {
-            traces.send(account, ended);
-        }
-    }
+    foundation: &Foundation,
+    follow: &Arc<Follow>,
+    (gossip, neighbours): (&Arc<Gossip>, &Arc<Neighbours>),
+    outbound: &Outbound,
+) -> anyhow::Result<DnsRecords> {
+    let (group, nodes) = (foundation.raft.group.clone(), nodes(foundation, neighbours));
+    Ok(DnsRecords {
+        credentials: DnsCredentials::open(&config.data_dir, follow.clone(), group, nodes.clone())?,
+        follow: follow.clone(),
+        nodes,
+        gossip: gossip.clone(),
+        neighbours: neighbours.clone(),
+        origins: Arc::new(outbound.clone()),
+        program: config.dns_program.clone(),
+        leader: Mutex::default(),
+    })
 }
 
 /// The way to the origins. Through it, viewers must not reach the port for operators;

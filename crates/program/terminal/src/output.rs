@@ -91,7 +91,9 @@ pub fn progress(text: impl Display) {
 
 /// Clears the progress line.
 pub fn clear_progress() {
-    drop(write!(anstream::stderr().lock(), "{CLEAR_LINE}"));
+    if has_audience() {
+        drop(write!(anstream::stderr().lock(), "{CLEAR_LINE}"));
+    }
 }
 
 /// Clears the screen, for output that is redrawn.

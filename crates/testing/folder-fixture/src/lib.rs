@@ -29,11 +29,12 @@ impl Folder {
         fs::write(file, content)
     }
 
-    /// The whole response to a `GET` of `target`, in HTTP/1.1.
-    pub fn get(&self, target: &str) -> io::Result<String> {
+    /// The whole response to a `GET` of `target`, in HTTP/1.1. Each line of `headers` ends in CRLF.
+    pub fn get(&self, target: &str, headers: &str) -> io::Result<String> {
         self.runtime.block_on(async {
             let mut stream = self.origin.connect().await?;
-            let request = format!("GET {target} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n");
+            let request =
+                format!("GET {target} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n{headers}\r\n");
             stream.write_all(request.as_bytes()).await?;
             let mut response = String::new();
             stream.read_to_string(&mut response).await?;

@@ -152,6 +152,11 @@ impl Lab {
         self.nodes[name].notes.accounts.lock().unwrap().clone()
     }
 
+    /// The servers that the log of the node `name` has named, since it follows no redirect to them.
+    pub fn unfollowed(&self, name: &str) -> Vec<String> {
+        self.nodes[name].notes.unfollowed.lock().unwrap().clone()
+    }
+
     /// Stops recording accounts, and sampling requests for advice.
     pub fn stop_recording(&self) {
         self.nodes.values().for_each(|node| node.notes.is_off.store(true, Ordering::Relaxed));

@@ -60,9 +60,10 @@ impl ports::Host for Desk {
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
-        if time <= SHORT {
-            return ready(()).boxed();
-        }
+        if time <= SHORT { ready(()).boxed() } else { self.tick(time) }
+    }
+
+    fn tick(&self, time: Duration) -> BoxFuture<'static, ()> {
         let gate = Gate::default();
         let until = *self.now.lock().unwrap() + time;
         self.asleep.lock().unwrap().push((until, gate.clone()));
@@ -340,6 +341,8 @@ impl ports::Members for Roster {
 #[derive(Default)]
 pub(crate) struct Notes {
     pub(crate) accounts: Mutex<Vec<Account>>,
+    /// The servers to which redirects were not followed.
+    pub(crate) unfollowed: Mutex<Vec<String>>,
     /// Set for benches, which would measure the recording too.
     pub(crate) is_off: AtomicBool,
     /// For how many other requests each sample stands.
@@ -351,6 +354,10 @@ impl ports::Journal for Notes {
         if !self.is_off.load(Ordering::Relaxed) {
             self.accounts.lock().unwrap().push(*account);
         }
+    }
+
+    fn redirect_not_followed(&self, _: &model::DistributionName, server: &str, _: &str) {
+        self.unfollowed.lock().unwrap().push(server.to_owned());
     }
 
     fn wants_clue(&self, _: u64, _: &CacheKey, _: Moment) -> Option<u32> {

@@ -7,13 +7,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt, StreamExt, stream};
 use model::{NodeName, Tier};
-use ports::{Body, BodyError, BodyStream, Chunk, PeerAnswer, PeerError};
+use ports::{Body, BodyError, BodyStream, Chunk, PeerAnswer, PeerError, RelayFrames};
 use serve::World;
 use wire::exchange::{Answer, Question};
 use wire::limits::{Grant, LimitMessage};
+use wire::origins::{GetOriginRtt, ReportLoad};
+use wire::query::{Query, Request};
 use wire::{codec, transfer};
 
 use crate::origin::Gate;
@@ -27,12 +30,14 @@ pub struct Wires {
     asked: Mutex<Vec<Asked>>,
     /// The requests about entries, each with the node that it was sent to.
     pub transfers: Mutex<Vec<(String, transfer::Request)>>,
-    /// The nodes that leave these unanswered.
+    /// The nodes that leave these unanswered, and to which no request can be relayed.
     pub stalled: Mutex<Vec<String>>,
     /// How long each asker would wait for the head.
     pub timeouts: Mutex<Vec<Duration>>,
     /// What an exchange between two regions takes.
     pub rtt: Mutex<Duration>,
+    /// The RTTs in milliseconds from a node to another region's node, or to an origin's name.
+    distances: Mutex<BTreeMap<(String, String), u64>>,
     /// The protocol of all connections, if it is not the newest.
     pub protocol: Mutex<Option<u16>>,
 }
@@ -81,6 +86,16 @@ impl Wires {
         self.faults.lock().unwrap().entry(to.into()).or_default().push_back(fault);
     }
 
+    /// Lets the node `from` measure an RTT of `ms` to a node of another region, or to an origin.
+    pub fn set_distance(&self, from: &str, to: &str, ms: u64) {
+        self.distances.lock().unwrap().insert((from.into(), to.into()), ms);
+    }
+
+    fn distance(&self, from: &str, to: &str) -> Option<Duration> {
+        let distances = self.distances.lock().unwrap();
+        distances.get(&(from.into(), to.into())).copied().map(Duration::from_millis)
+    }
+
     /// All questions so far.
     pub fn asked(&self) -> Vec<Asked> {
         self.asked.lock().unwrap().clone()
@@ -121,7 +136,40 @@ impl ports::Peers for End {
         let wires = self.wires.upgrade()?;
         let worlds = wires.worlds.lock().unwrap();
         let is_near = worlds[&self.from.parse::<NodeName>().unwrap()].region == worlds[to].region;
-        is_near.then_some(Duration::from_millis(1))
+        is_near.then_some(Duration::from_millis(1)).or(wires.distance(&self.from, to.as_str()))
+    }
+
+    fn call(&self, to: &NodeName, request: Request) -> BoxFuture<'static, Option<Bytes>> {
+        let respond = |wires: Arc<Wires>| {
+            let Request { name, body, .. } = &request;
+            if *name == ReportLoad::NAME {
+                let world = wires.worlds.lock().unwrap()[to].clone();
+                let report = codec::decode(body, body.len()).unwrap();
+                return codec::encode(&serve::origin::receive_load(&world, report));
+            }
+            let GetOriginRtt(origin) = codec::decode(body, body.len()).unwrap();
+            codec::encode(&wires.distance(to.as_str(), &origin.domain_name))
+        };
+        ready(self.wires.upgrade().map(respond)).boxed()
+    }
+
+    fn is_relay_open(&self, to: &NodeName) -> bool {
+        self.wires.upgrade().is_some_and(|it| !it.stalled.lock().unwrap().contains(&to.to_string()))
+    }
+
+    /// With [`Fault::Broken`], the origin gets the request.
+    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
+        let wires = self.wires.upgrade().filter(|_| self.is_relay_open(to))?;
+        let world = wires.worlds.lock().unwrap()[to].clone();
+        let frames = serve::relay::answer(world, request);
+        Some(match wires.note(&self.from, to, Tier::Shield) {
+            None => frames.map(|frame| Ok((frame, Duration::ZERO))).boxed(),
+            Some(Fault::Unreachable) => {
+                stream::iter([Err(PeerError::Unreachable("stopping".into()))]).boxed()
+            }
+            Some(Fault::Broken) => frames.map(|_| Err(PeerError::Broken("reset".into()))).boxed(),
+            Some(other) => panic!("{other:?} is no fault of a relayed request"),
+        })
     }
 
     fn transfer(

@@ -98,7 +98,7 @@ async fn cut_off_first_leader(stage: &Arc<Stage>, until: Duration) {
 }
 
 /// Cuts `node` off from all others.
-fn isolate(stage: &Arc<Stage>, node: usize, time: Duration) {
+pub(crate) fn isolate(stage: &Arc<Stage>, node: usize, time: Duration) {
     let nodes = stage.setting.scenario.members.len();
     let alone: Vec<bool> = (0..nodes).map(|other| other == node).collect();
     split(stage, &alone, time);

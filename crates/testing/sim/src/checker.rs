@@ -19,6 +19,7 @@ pub(crate) mod limit;
 pub(crate) mod revoked;
 pub(crate) mod recorded;
 pub(crate) mod own_writes;
+pub(crate) mod passes;
 pub(crate) mod identity;
 pub(crate) mod roster;
 pub(crate) mod tokens;
@@ -83,6 +84,10 @@ pub enum Promise {
     Recorded,
     /// I9: after a process has answered a `POST`, it serves nothing from before the change.
     OwnWrites,
+    /// The origin gets no write twice.
+    WriteOnce,
+    /// No viewer gets the private response to another request.
+    Private,
     /// Nobody answers Raft messages as an instance whose log is lost.
     Identity,
     /// Once faults stop, every roster has the present instance and address of every node.
@@ -113,7 +118,7 @@ pub enum Promise {
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 31] = [
+    pub const ALL: [Promise; 33] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -132,6 +137,8 @@ impl Promise {
         Promise::Revoked,
         Promise::Recorded,
         Promise::OwnWrites,
+        Promise::WriteOnce,
+        Promise::Private,
         Promise::Identity,
         Promise::Roster,
         Promise::Tokens,
@@ -168,6 +175,8 @@ impl Promise {
             Promise::Revoked => "revoked",
             Promise::Recorded => "recorded",
             Promise::OwnWrites => "own_writes",
+            Promise::WriteOnce => "write_once",
+            Promise::Private => "private",
             Promise::Identity => "identity",
             Promise::Roster => "roster",
             Promise::Tokens => "tokens",
@@ -204,6 +213,8 @@ impl Promise {
             Promise::Revoked => revoked::check(case),
             Promise::Recorded => recorded::check(case),
             Promise::OwnWrites => own_writes::check(case),
+            Promise::WriteOnce => passes::check_writes(case),
+            Promise::Private => passes::check_privacy(case),
             Promise::Identity => identity::check(case),
             Promise::Roster => roster::check(case),
             Promise::Tokens => tokens::check(case),

@@ -51,6 +51,19 @@ impl Visit {
     }
 }
 
+/// A viewer's request that only the origin can answer. It has a number, which the origin returns.
+#[derive(Clone, Debug)]
+pub(crate) struct Pass {
+    /// The edge.
+    pub(crate) node: usize,
+    /// When it was sent.
+    pub(crate) at: Duration,
+    /// The nodes from which the origin has got it, if it is a write.
+    pub(crate) written_by: Vec<usize>,
+    /// The number in its response, if that has one.
+    pub(crate) answered_for: Option<usize>,
+}
+
 /// A viewer's request that has changed a page, and was answered.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Write {
@@ -295,6 +308,8 @@ pub(crate) struct Records {
     pub(crate) visits: Vec<Visit>,
     /// Viewers' changes.
     pub(crate) writes: Vec<Write>,
+    /// Viewers' writes and private pages, by their numbers.
+    pub(crate) passes: Vec<Pass>,
     /// Requests to the origin.
     pub(crate) fetches: Vec<Fetch>,
     /// Purges.

@@ -10,6 +10,7 @@ mod knowledge;
 mod leaders;
 mod origins;
 mod limits;
+mod relays;
 pub(crate) mod raft;
 pub(crate) mod rollouts;
 mod dress;
@@ -134,6 +135,10 @@ mutants! {
     NoPending: "no-pending", "R26", OwnWrites, L1, Writes;
     /// A request that has waited in vain for such a change goes on as if it were applied.
     TimeoutApplied: "timeout-applied", "R26", OwnWrites, L1, Writes;
+    /// A write whose relay has not answered is sent again, the direct way.
+    SecondWay: "second-way", "", WriteOnce, L1, Writes;
+    /// A relayed request gets the head of the response before it.
+    CrossedResponses: "crossed-responses", "", Private, L1, Writes;
     /// A node that has lost its log continues under its instance.
     KeptInstance: "kept-instance", "R29", Fenced, L1, Damage;
     /// Raft messages go to whichever instance has the name.

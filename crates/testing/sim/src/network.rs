@@ -97,6 +97,8 @@ enum Call {
     Ask,
     /// A message about rate limits.
     Limits,
+    /// A pass or a write for the origin.
+    Relay,
     /// About an entry of a cache.
     Transfer,
     Follow,

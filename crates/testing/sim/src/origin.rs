@@ -162,8 +162,7 @@ impl Origin {
     }
 
     fn distance(&self, node: usize) -> Duration {
-        let Setting { scenario, .. } = &*self.setting;
-        scenario.latency(scenario.region_of(node), 0) + Duration::from_millis(4)
+        distance(&self.setting, node)
     }
 
     fn brings(&self, fetch: usize, version: u64) {
@@ -191,6 +190,11 @@ impl Origin {
         records.fetches.push(fetch);
         records.fetches.len() - 1
     }
+}
+
+/// The time from `node` to the origin.
+pub(crate) fn distance(Setting { scenario, .. }: &Setting, node: usize) -> Duration {
+    scenario.latency(scenario.region_of(node), 0) + Duration::from_millis(4)
 }
 
 /// The entity tag of an edition.
@@ -236,9 +240,8 @@ impl ports::Origins for Road {
                 Ok(crate::deploys::answer(&request.target, origin.setting.now()))
             }
             .boxed();
-        } else if request.method == Method::POST {
-            let way = origin.distance(node);
-            return writes::answer(origin, request, way).map(Ok).boxed();
+        } else if request.method == Method::POST || request.target == writes::ACCOUNT {
+            return writes::answer(origin.setting.clone(), origin, node, request).map(Ok).boxed();
         }
         let Some(page) = origin.page_of(&request) else {
             return async { Ok(not_found()) }.boxed();

@@ -15,11 +15,12 @@ pub(crate) fn is_placeholder(text: &str) -> bool {
 }
 
 /// Keys with secrets in or below them, in site files, node files, the APIs and backups.
-const SECRET_KEYS: [&str; 14] = [
+const SECRET_KEYS: [&str; 15] = [
     "CustomHeaders",
     "backup",
     "basic_auth",
     "custom_headers",
+    "dns_provider",
     "eab_key",
     "header",
     "jwt",

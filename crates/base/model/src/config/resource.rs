@@ -23,10 +23,12 @@ use crate::certificate_authority::CertificateAuthority;
 use crate::definition_name::DefinitionName;
 use crate::definitions::{FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl};
 use crate::distribution::Distribution;
+use crate::dns_provider::DnsProvider;
 use crate::function::{FunctionStages, Store};
 use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
 use crate::limits::functions::{FUNCTIONS_MAX, STORES_MAX};
 use crate::limits::management::{NOTIFICATIONS_MAX, TOKENS_MAX};
+use crate::limits::routing::DNS_PROVIDERS_MAX;
 use crate::limits::rules::{ADDRESS_SETS_MAX, REDIRECT_LISTS_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
 use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
@@ -162,6 +164,8 @@ kinds! {
         "origin_access_control" "origin_access_controls" "origin access control" POLICIES_MAX,
     Notification(Notification, DefinitionName)
         "notification" "notifications" "notification" NOTIFICATIONS_MAX,
+    DnsProvider(DnsProvider, DefinitionName)
+        "dns_provider" "dns_providers" "DNS provider" DNS_PROVIDERS_MAX,
 }
 
 impl Kind {
@@ -231,21 +235,42 @@ impl Document {
         if let Document::Notification(notification) = self { Some(notification) } else { None }
     }
 
+    /// The DNS provider, if it is one.
+    pub fn as_dns_provider(&self) -> Option<&Arc<DnsProvider>> {
+        if let Document::DnsProvider(provider) = self { Some(provider) } else { None }
+    }
+
     /// The same with placeholders for its secrets.
     pub fn without_secrets(&self) -> Document {
         match self {
             Document::Distribution(site) => site.without_secrets().into(),
             Document::Notification(notification) => notification.without_secrets().into(),
+            Document::DnsProvider(provider) => provider.without_secrets().into(),
             Document::Token(token) => Token { digest: None, ..Token::clone(token) }.into(),
             _ => self.clone(),
         }
     }
 
-    /// Replaces placeholders by the secrets in `known`, the present document of this resource.
+    /// The same with a hash for each secret, by which `shoal apply` sees that nothing has changed;
+    /// `None` for kinds that have no such hashes.
+    pub fn with_hashes(&self) -> Option<Document> {
+        match self {
+            Document::Notification(notification) => Some(notification.with_hashes().into()),
+            Document::DnsProvider(provider) => Some(provider.with_digest().into()),
+            _ => None,
+        }
+    }
+
+    /// Replaces placeholders by the secrets in `known`, the present document of this resource. The
+    /// credential of a DNS provider becomes its digest.
     pub fn complete_from(&mut self, known: Option<&Document>) -> Result<(), Misfit> {
         if let Document::Notification(notification) = self {
             return Arc::make_mut(notification)
                 .complete_from(known.and_then(Document::as_notification));
+        }
+        if let Document::DnsProvider(provider) = self {
+            let known = known.and_then(Document::as_dns_provider);
+            return Arc::make_mut(provider).complete_from(known.map(Arc::as_ref));
         }
         let Document::Distribution(distribution) = self else { return Ok(()) };
         let known = known.and_then(Document::as_distribution);

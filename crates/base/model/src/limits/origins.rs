@@ -18,6 +18,10 @@ pub const WEIGHT_MAX: u32 = 1_000;
 pub const POOL_ATTEMPTS_MAX: usize = 3;
 /// Nodes and regions in the `via` of one origin.
 pub const VIA_MAX: usize = 16;
+/// Hosts in the `follow_redirects` of one origin.
+pub const REDIRECT_HOSTS_MAX: usize = 32;
+/// Redirects that are followed in a row, including the origin's.
+pub const REDIRECT_HOPS_MAX: usize = 4;
 /// Custom headers of one origin (CloudFront's quota).
 pub const ORIGIN_HEADERS_MAX: usize = 30;
 /// Bytes of the CA certificates of one origin, in PEM. All nodes have them in memory.

@@ -22,3 +22,11 @@ pub const DNS_ANSWERS_MAX: u32 = 1_000;
 pub const DNS_CONNECTIONS_MAX: usize = 256;
 /// TCP connections of DNS clients in one network.
 pub const DNS_CONNECTIONS_EACH_MAX: usize = 16;
+/// DNS providers of a mesh.
+pub const DNS_PROVIDERS_MAX: usize = 20;
+/// Domains whose records a mesh keeps at providers: a dead edge costs three calls for each.
+pub const DNS_DOMAINS_MAX: usize = 500;
+/// Addresses of one family that a domain gets there, so that an answer fits into a datagram.
+pub const DNS_ADDRESSES_MAX: usize = 16;
+/// Records of one name that the mesh reads, and so replaces.
+pub const DNS_RECORDS_MAX: usize = 100;

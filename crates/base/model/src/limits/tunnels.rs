@@ -5,6 +5,9 @@ use std::time::Duration;
 /// How long a connector's connection may be silent. After 15 s without packets, QUIC's back-off can
 /// delay the next one as long again.
 pub const TUNNEL_IDLE: Duration = Duration::from_secs(32);
+/// How long the connection for relayed requests may be silent: 5 s without packets, QUIC's back-off
+/// after them, and a margin.
+pub const RELAY_IDLE: Duration = Duration::from_secs(12);
 /// Tunnels whose connectors one node holds: it names them in gossip, in 240 bytes.
 pub const TUNNELS_HELD_MAX: usize = 40;
 /// Connectors of one tunnel that one node holds.

@@ -4,6 +4,12 @@
 /// `images.convert`, and the flags of a [`Transform`](crate::image::Transform).
 pub const IMAGE_URLS_PROTOCOL: u16 = 7;
 
+/// The first protocol whose questions can name the target of a redirect.
+pub const REDIRECTS_PROTOCOL: u16 = 7;
+
+/// The first protocol with DNS providers.
+pub const DNS_PROVIDERS_PROTOCOL: u16 = 7;
+
 /// Settings of earlier protocols are written whatever the members speak, as their releases did.
 const FIRST_ENFORCED: u16 = 5;
 

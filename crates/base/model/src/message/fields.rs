@@ -5,6 +5,7 @@
 //! copies no values: they point into the packed bytes. A small body is stored in the same
 //! allocation, behind the fields. Caches on disk have this form too.
 
+pub mod folder;
 mod name_set;
 mod patched;
 mod metadata;
@@ -168,6 +169,7 @@ impl Fields {
     }
 
     /// Takes the packed form from a disk; `None` unless it is valid.
+    #[inline]
     pub fn restore(packed: Bytes) -> Option<Fields> {
         let fields = Fields(packed);
         let mut rest = fields.0.get(START..fields.end())?;
@@ -177,7 +179,9 @@ impl Fields {
                 Name::Known(number) => drop(NAMES.get(usize::from(number))?),
                 Name::Spelled(name) => drop(HeaderName::from_lowercase(name).ok()?),
             }
-            HeaderValue::from_bytes(value).ok()?;
+            if !patched::is_printable(value) {
+                HeaderValue::from_bytes(value).ok()?;
+            }
         }
         Some(fields)
     }
@@ -205,6 +209,32 @@ impl Fields {
         let mut headers = HeaderMap::with_capacity(self.count() + ROOM);
         unpack_into(&mut headers, &self.0, self.parts());
         headers
+    }
+
+    /// The same with only the fields that have these `names`, or one that is not [`Common`].
+    #[inline]
+    pub fn unpack_only(&self, names: &[Common]) -> HeaderMap {
+        let mut headers = HeaderMap::new();
+        let names = patched::Names::of(names);
+        let wanted =
+            self.parts().filter(|(given, _)| names.has(given) || matches!(given, Name::Spelled(_)));
+        unpack_into(&mut headers, &self.0, wanted);
+        headers
+    }
+
+    /// The names that are not [`Common`].
+    #[inline]
+    pub fn uncommon_names(&self) -> impl Iterator<Item = HeaderName> {
+        self.parts().filter_map(|(name, _)| match name {
+            Name::Known(_) => None,
+            Name::Spelled(name) => HeaderName::from_lowercase(name).ok(),
+        })
+    }
+
+    /// The number of fields called `name`.
+    #[inline]
+    pub fn count_of(&self, name: Common) -> usize {
+        self.parts().filter(|(given, _)| name.is(given)).count()
     }
 
     /// The value of the first field called `name`.
@@ -266,9 +296,10 @@ fn unpack_into<'a>(
     packed: &Bytes,
     fields: impl Iterator<Item = (Name<'a>, &'a [u8])>,
 ) {
+    let known = KNOWN.names();
     for (name, value) in fields {
         let name = match name {
-            Name::Known(number) => KNOWN.names()[usize::from(number)].clone(),
+            Name::Known(number) => known[usize::from(number)].clone(),
             Name::Spelled(name) => {
                 HeaderName::from_lowercase(name).expect("it was a name when it was packed")
             }
@@ -278,12 +309,25 @@ fn unpack_into<'a>(
     }
 }
 
-fn parts(mut packed: &[u8]) -> impl Iterator<Item = (Name<'_>, &[u8])> {
-    std::iter::from_fn(move || part(&mut packed))
+#[inline]
+fn parts(packed: &[u8]) -> Parts<'_> {
+    Parts(packed)
+}
+
+/// The fields in packed bytes. It is no closure, so that a hit's loop over them has no calls.
+struct Parts<'a>(&'a [u8]);
+
+impl<'a> Iterator for Parts<'a> {
+    type Item = (Name<'a>, &'a [u8]);
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<Self::Item> {
+        part(&mut self.0)
+    }
 }
 
 /// Takes one field off the start of `rest`.
-#[inline]
+#[inline(always)]
 fn part<'a>(rest: &mut &'a [u8]) -> Option<(Name<'a>, &'a [u8])> {
     let (number, after) = rest.split_first()?;
     *rest = after;
@@ -313,7 +357,7 @@ fn put(packed: &mut Vec<u8>, text: &[u8]) {
     packed.extend_from_slice(text);
 }
 
-#[inline]
+#[inline(always)]
 fn take<'a>(packed: &mut &'a [u8]) -> Option<&'a [u8]> {
     let mut length = 0;
     for place in 0..LENGTH_BYTES_MAX {

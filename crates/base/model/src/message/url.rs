@@ -44,6 +44,13 @@ impl Host {
     /// Parses the `Host` field or the authority of a URL; a port is dropped, since a site
     /// answers on any.
     pub fn parse(given: &str) -> Result<Host, Invalid> {
+        let is_plain = |byte: &u8| matches!(byte, b'a'..=b'z' | b'.' | b'0'..=b'9' | b'-');
+        let is_canonical = (1..=255).contains(&given.len())
+            && !given.ends_with('.')
+            && given.as_bytes().iter().all(is_plain);
+        if is_canonical {
+            return Ok(Host(given.into()));
+        }
         let refuse = || Invalid::new("host", given, "a host name or address with an optional port");
         let name = strip_port(given).ok_or_else(refuse)?;
         let name = name.strip_suffix('.').unwrap_or(name);
@@ -57,7 +64,8 @@ impl Host {
             false => Some(idna::domain_to_ascii(name).map_err(|_| refuse())?),
         };
         let name = in_ascii.as_deref().unwrap_or(name);
-        let known = |byte: u8| byte.is_ascii_alphanumeric() || b"-._*".contains(&byte);
+        let known =
+            |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'*');
         let fits = (1..=255).contains(&name.len()) && name.bytes().all(known);
         match fits && !name.ends_with('.') {
             true if name.bytes().any(|byte| byte.is_ascii_uppercase()) => {

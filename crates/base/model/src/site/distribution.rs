@@ -11,6 +11,7 @@ use crate::behavior::CacheBehavior;
 use crate::bounds;
 use crate::cache_share::CacheShare;
 use crate::country::GeoRestriction;
+use crate::definition_name::DefinitionName;
 use crate::error_page::{CustomErrorResponse, StoredPage};
 use crate::images::Images;
 use crate::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
@@ -62,6 +63,9 @@ pub struct Distribution {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(max_items = 10))]
     pub origin_groups: Vec<OriginGroup>,
+    /// Which members its pools ask first. By default, distance does not count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prefer: Option<origin::Prefer>,
     /// The behavior for paths that no entry of `cache_behaviors` matches.
     #[serde(default = "CacheBehavior::unwritten")]
     pub default_cache_behavior: CacheBehavior,
@@ -141,6 +145,10 @@ pub struct Distribution {
     /// HTTP/1.0 or a forwarding header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nextjs_images: Option<bool>,
+    /// The `[[dns_provider]]` at which the `A` and `AAAA` records of its domains follow the healthy
+    /// edges. It also answers their ACME challenges. Without the key, records stay as they are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dns: Option<DefinitionName>,
     /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
@@ -251,6 +259,7 @@ impl Distribution {
             aliases: any_host(),
             origins: vec![Origin::from_input(url)?],
             origin_groups: Vec::new(),
+            prefer: None,
             default_cache_behavior: CacheBehavior::default(),
             cache_behaviors: Vec::new(),
             custom_error_responses: Vec::new(),
@@ -271,6 +280,7 @@ impl Distribution {
             keep_versioned_files_seconds: None,
             images: Images::default(),
             nextjs_images: None,
+            dns: None,
             viewer_certificate: None,
             client_roots: None,
             http_version: None,
@@ -301,6 +311,17 @@ impl Distribution {
     pub fn orders_certificates(&self) -> bool {
         let choice = self.viewer_certificate.and_then(|terms| terms.certificate);
         choice == Some(CertificateChoice::Auto)
+    }
+
+    /// The aliases whose records its DNS provider keeps: not `*`, addresses or names of one label.
+    pub fn dns_domains(&self) -> impl Iterator<Item = &Host> {
+        let aliases = self.dns.iter().flat_map(|_| &self.aliases);
+        aliases.filter(|host| {
+            let name = host.as_str();
+            name.contains('.')
+                && !name.starts_with('[')
+                && name.parse::<std::net::IpAddr>().is_err()
+        })
     }
 
     /// Whether edges log the requests of viewers.

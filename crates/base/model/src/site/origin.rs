@@ -22,7 +22,7 @@ mod streams;
 mod tunnel;
 
 pub use access::{AccessKind, Credentials, OriginAccess, Plus};
-pub use group::{Balance, FAILOVER_CODES, OriginGroup};
+pub use group::{Balance, FAILOVER_CODES, OriginGroup, Prefer};
 pub use header::{OriginHeader, SecretValue};
 pub use health_check::HealthCheck;
 pub use host_header::HostHeader;
@@ -87,6 +87,11 @@ pub struct Origin {
     /// `origin_path`, and without the origin's own name and port.
     #[serde(default, skip_serializing_if = "is_not")]
     pub rewrite_location: bool,
+    /// The hosts to which redirects of `GET` and `HEAD` are followed, such as `*.s3.amazonaws.com`
+    /// or `minio:9000`. A host without a port stands for all its ports.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, max_items = 32))]
+    pub follow_redirects: Vec<Authority>,
     /// The `Host` header for the origin: `viewer` (the default), `origin`, or a name with an
     /// optional port. `host_header` means the same.
     #[serde(default, alias = "host_header")]
@@ -111,6 +116,9 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub shield: Option<ShieldChoice>,
+    /// Whether each edge sends passes and writes itself, also where a shield would be faster.
+    #[serde(default, skip_serializing_if = "is_not")]
+    pub direct: bool,
     /// Connection attempts for a request that can be retried.
     #[serde(default = "connection_attempts", skip_serializing_if = "are_usual_attempts")]
     #[serde(deserialize_with = "bounds::ConnectionAttempts::read")]
@@ -251,12 +259,14 @@ impl Origin {
             roots: None,
             origin_path: None,
             rewrite_location: false,
+            follow_redirects: Vec::new(),
             host: None,
             sni: None,
             custom_headers: Vec::new(),
             access: None,
             health_check: None,
             shield: None,
+            direct: false,
             connection_attempts: connection_attempts(),
             connection_timeout_seconds: connection_timeout(),
             response_timeout_seconds: response_timeout(),

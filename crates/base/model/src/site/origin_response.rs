@@ -32,6 +32,9 @@ pub struct OriginResponseRule {
     /// Headers that are removed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remove_headers: Vec<FieldName>,
+    /// The compression with which the origin stores these files, but does not declare.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub content_encoding: Option<StoredEncoding>,
     /// The TTL if the origin gives none, like nginx's `proxy_cache_valid`. `private` and `no-store`
     /// still hold. Without `status_codes`, only 200, 301 and 308 get it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -54,6 +57,17 @@ impl OriginResponseRule {
     pub fn changed_headers(&self) -> impl Iterator<Item = &FieldName> {
         self.set_headers.iter().map(|header| &header.name).chain(&self.remove_headers)
     }
+}
+
+/// The `Content-Encoding` of files that are stored compressed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum StoredEncoding {
+    /// gzip.
+    Gzip,
+    /// Brotli.
+    Br,
 }
 
 /// A header that a rule sets.

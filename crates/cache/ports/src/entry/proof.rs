@@ -34,6 +34,11 @@ impl Proof {
         self.age.saturating_add(now.since(self.at))
     }
 
+    /// Whichever of the two is older at `now`.
+    pub fn older(self, other: Proof, now: Moment) -> Proof {
+        if other.age_at(now) > self.age_at(now) { other } else { self }
+    }
+
     /// Makes the proof in `head` at least as old as this one.
     pub fn weaken(self, head: &mut Head, now: Moment) {
         let older = self.age_at(now).saturating_sub(head.proof_age_at(now));

@@ -48,7 +48,8 @@ impl FillBuffer {
             },
             Stage::Complete(_) | Stage::Broken(..) | Stage::Moved | Stage::Absent(_) => false,
         };
-        if !open || !inner.content.has_its_beginning() || inner.readers.len() >= FILL_READERS_MAX {
+        let can_begin = inner.takes_readers && inner.content.has_its_beginning();
+        if !open || !can_begin || inner.readers.len() >= FILL_READERS_MAX {
             return None;
         }
         let id = inner.next_reader;

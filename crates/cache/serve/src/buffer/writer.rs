@@ -35,6 +35,7 @@ impl FillBuffer {
             written_bytes: 0,
             readers: BTreeMap::new(),
             next_reader: 0,
+            takes_readers: true,
             writer: None,
         };
         let inner = Mutex::new(inner);
@@ -81,6 +82,11 @@ impl Writer {
         let Inner { content, readers, .. } = &mut *inner;
         content.pass(readers.values().map(|slot| &slot.cursor));
         inner.drop_read();
+    }
+
+    /// Lets no further request join.
+    pub(crate) fn refuse_new_readers(&self) {
+        self.fill.lock().takes_readers = false;
     }
 
     /// Appends to the body. Unless the body is collected, this waits for the slowest reader, and

@@ -206,10 +206,18 @@ impl Found {
 
 /// Finds the copy that `request` selects, and asks the gate about it.
 pub(crate) fn find(world: &World, request: &CacheRequest) -> Found {
-    select(world, request, |key| world.store.find(key))
+    let mut found = select(world, request, |key| world.store.find(key));
+    if let Some((target, copy)) = request.target().zip(found.copy())
+        && !caching::redirect::accepts(target, &copy.object.head.headers.unpack())
+    {
+        found.copy = None;
+        found.gate = Gate::Old;
+    }
+    found
 }
 
-/// The same with what a disk has at hand. Another look-up may not find it again.
+/// The same with what a disk has at hand, unless the request is for the target of a redirect. Another
+/// look-up may not find it again.
 pub(crate) fn peek(world: &World, request: &CacheRequest) -> Found {
     select(world, request, |key| world.store.peek(key))
 }

@@ -148,5 +148,6 @@ impl CacheRequest {
                 || caching::has_added_tag(&head.headers, model::tag::VERSIONED)
                     && caching::kept::allows_any_origin(&head.headers))
             && !self.distrusts(head.status, || Cow::Borrowed(&head.headers))
+            && self.target().is_none_or(|it| caching::redirect::accepts(it, &head.headers))
     }
 }

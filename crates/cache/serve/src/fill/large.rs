@@ -104,11 +104,11 @@ impl FillTask<'_> {
     }
 
     /// Whether slices of other responses can be recognised as parts of this one. Two origins may
-    /// give one date to different content.
+    /// give one date to different content, and so may two queries of a redirect's target.
     fn has_version(&self, whole: &Head, length: u64) -> bool {
         let is_dated = Validators::strong(&whole.headers).is_none();
         caching::version(&self.request.key, &whole.headers, length).is_some()
-            && !(is_dated && self.request.has_origin_group())
+            && !(is_dated && (self.request.has_origin_group() || self.request.target().is_some()))
     }
 
     /// Remembers that the origin does not serve this resource in slices.

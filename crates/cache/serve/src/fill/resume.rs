@@ -82,7 +82,7 @@ async fn first_answer(
     sources: &mut Sources,
 ) -> Option<Box<UpstreamResponse>> {
     loop {
-        let mut source = sources.next(world.tiers)?;
+        let mut source = sources.next(world.tiers, request)?;
         let route = sources.route.as_mut()?;
         if let Some(reply) = ask::one(world, request, known, route, &mut source, None).await {
             return reply.ok();
@@ -101,7 +101,10 @@ pub(crate) fn is_same_response(first: &Head, second: &Head) -> bool {
     first.status == second.status
         && match has_strong_etag(first) {
             true => OF_THE_BODY.iter().all(agree),
-            false => one.keys().chain(two.keys()).filter(told).all(agree),
+            false => {
+                one.keys().chain(two.keys()).filter(told).all(agree)
+                    && stored::target_url(one) == stored::target_url(two)
+            }
         }
 }
 

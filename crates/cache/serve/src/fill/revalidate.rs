@@ -58,6 +58,10 @@ pub(crate) fn begin<'a>(
     }
     let headers = &copy.object.head.headers.unpack();
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
+        // The copy may have been fetched with another query.
+        Gate::Serve(_) if request.target().is_some() => {
+            (Validators::strong(headers), Strength::Strong)
+        }
         Gate::Serve(_) if request.has_origin_group() => {
             (Validators::strong(headers), Strength::Any)
         }

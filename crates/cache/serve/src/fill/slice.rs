@@ -30,6 +30,9 @@ impl FillTask<'_> {
         if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
             return Step::fail(Failure::Unreachable);
         }
+        if request.target().is_some() && caching::redirect::is_refusal(status) {
+            return Step::fail(Failure::Redirect);
+        }
         if status == StatusCode::OK && answer.source == Source::Origin {
             self.mark_unsliceable();
         }

@@ -33,6 +33,8 @@ pub(crate) enum FillSource {
     Resize(Resize),
     /// The computation of a derived object.
     Recipe(BoxFuture<'static, Option<Computed>>),
+    /// The server to which the origin has redirected the viewer.
+    Target,
     Origin,
 }
 
@@ -71,8 +73,8 @@ impl Sources {
         Sources { local: Some(source), ..Sources::default() }
     }
 
-    /// The next source on a node with these `tiers`, apart from the previous owners.
-    pub(super) fn next(&mut self, tiers: Tiers) -> Option<FillSource> {
+    /// The next source for `request` on a node with these `tiers`, apart from the previous owners.
+    pub(super) fn next(&mut self, tiers: Tiers, request: &CacheRequest) -> Option<FillSource> {
         let Some(route) = &mut self.route else { return self.local.take() };
         if let Some(owner) = route.object_owner.take() {
             return Some(FillSource::OwnerCache(owner));
@@ -82,6 +84,7 @@ impl Sources {
             Upstream::Origin if route.lost_shield && tiers.contains(Tier::Shield) => {
                 FillSource::OwnShield
             }
+            Upstream::Origin if request.target().is_some() => FillSource::Target,
             Upstream::Origin => self.resize.map_or(FillSource::Origin, FillSource::Resize),
         })
     }
@@ -103,6 +106,7 @@ impl fmt::Display for FillSource {
             FillSource::OwnShield => f.write_str("this node as a shield"),
             FillSource::Resize(_) => f.write_str("resize"),
             FillSource::Recipe(_) => f.write_str("recipe"),
+            FillSource::Target => f.write_str("target"),
             FillSource::Origin => f.write_str("origin"),
         }
     }

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use caching::Terms;
 use futures_util::StreamExt;
 use http::{HeaderMap, StatusCode};
-use model::Object;
 use model::limits::{CHUNK_BYTES_MAX, HIT_FOR_MISS, OBJECT_BYTES_MAX};
 use model::object::Head;
+use model::{Moment, Object};
 use ports::account::Source;
 use ports::entry::proof::Proof;
 use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Entry};
@@ -31,6 +31,8 @@ pub(super) struct Transfer {
     /// Whether the rest is asked for elsewhere once its peer is ejected.
     may_switch: bool,
     is_broken: bool,
+    /// From when it counts as an endless stream, if it may be one.
+    endless_from: Option<Moment>,
 }
 
 /// What an entry needs besides head and body.
@@ -88,6 +90,7 @@ impl FillTask<'_> {
                 && matches!(fill_head.sharing, Sharing::Variant(_))
                 && !self.has_slow_source(&fill_head),
             is_broken: false,
+            endless_from: self.endless_from(&fill_head),
             fill_head: self.writer.open(fill_head),
             body,
             parts,
@@ -106,7 +109,12 @@ impl FillTask<'_> {
                 Some(Err(_)) => break Err(Abort::Broken),
                 None => break Ok(()),
             };
-            if !self.is_wanted(&chunk, expected) && self.writer.abandon().is_err() {
+            let is_endless = transfer.endless_from.is_some_and(|it| it <= self.world.host.now());
+            if is_endless {
+                // It is still collected: a body that ends was a download, and is stored.
+                self.writer.refuse_new_readers();
+            }
+            if !self.is_wanted(&chunk, expected, is_endless) && self.writer.abandon().is_err() {
                 break Err(Abort::Abandoned);
             }
             let bytes = self.writer.written_bytes() + chunk.len() as u64;
@@ -190,6 +198,13 @@ impl FillTask<'_> {
         if self.is_object() { caching::stated_length(&head.headers) } else { *body_bytes }
     }
 
+    fn endless_from(&self, FillHead { head, body_bytes, .. }: &FillHead) -> Option<Moment> {
+        let may_be_endless = body_bytes.is_none()
+            && self.is_object()
+            && caching::may_be_endless(&head.headers, &self.request.behavior().cache_policy);
+        may_be_endless.then(|| head.received_at.plus(caching::ENDLESS_AFTER))
+    }
+
     fn has_slow_source(&self, fill_head: &FillHead) -> bool {
         matches!(&fill_head.source, Source::Peer(name, _) if self.world.outliers.is_ejected(name))
     }
@@ -199,13 +214,19 @@ impl FillTask<'_> {
     }
 
     /// Whether to take `chunk`: for the fill's readers, or for the cache alone.
-    fn is_wanted(&self, chunk: &Bytes, expected: Option<u64>) -> bool {
+    fn is_wanted(&self, chunk: &Bytes, expected: Option<u64>, is_endless: bool) -> bool {
         let CacheRequest { party, purpose, .. } = *self.request;
         if !self.is_object() || purpose.is_for_cache() || self.writer.readers() > 0 {
             return true;
         }
         let left = expected.map(|bytes| bytes.saturating_sub(self.writer.written_bytes()));
-        self.world.fills.leftovers.take(party, chunk.len() as u64, left, self.world.host.now())
+        !is_endless
+            && self.world.fills.leftovers.take(
+                party,
+                chunk.len() as u64,
+                left,
+                self.world.host.now(),
+            )
     }
 
     /// Remembers whether a body whose length was unknown is too large to be stored.

@@ -24,6 +24,8 @@ pub(super) struct Attempt {
     pub(super) has_joined: bool,
     pub(super) has_led: bool,
     pub(super) has_compared: bool,
+    /// Whether only its directives have kept it from the copy that it found last.
+    pub(super) is_reload: bool,
     /// Whether it has waited for a response that was not for it.
     pub(super) has_waited_in_vain: bool,
 }
@@ -113,6 +115,10 @@ impl Attempt {
                 if purpose.is_for_viewer() => {}
             // The fill that it joined may have been that of an unknown viewer.
             RetryReason::Failed(Failure::OverBudget) if has_joined && !is_unknown_viewer => {
+                self.coalescing = Coalescing::Alone
+            }
+            // The target may have refused another viewer's URL.
+            RetryReason::Failed(Failure::Redirect) if has_joined => {
                 self.coalescing = Coalescing::Alone
             }
             RetryReason::Failed(failure) => return fail(failure),

@@ -84,7 +84,9 @@ fn inherit_lifetime(
     let headers = &mut result.head.headers;
     let policy = &request.behavior().cache_policy;
     if transform.has_nextjs_lifetime && is_anonymous(request) {
-        let least = lifetime.unwrap_or_default().max(NEXTJS_LIFETIME.min(policy.max_ttl()));
+        // A result has the age of its original. Less than a minute is not worth another header.
+        let age = Duration::from_secs(result.head.initial_age.as_secs() / 60 * 60);
+        let least = lifetime.unwrap_or_default().max((age + NEXTJS_LIFETIME).min(policy.max_ttl()));
         caching::set_least_lifetime(headers, policy, least);
         if lifetime.is_none() {
             result.privacy = Privacy::Shared;

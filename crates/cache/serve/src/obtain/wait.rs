@@ -40,6 +40,11 @@ impl Context<'_> {
         let resources =
             Resources { share, skips_search, is_polled, memory: None, log: self.fill_log() };
         let reader = collapse::start(self.world, request, lead, &self.found, None, resources);
+        if self.attempt.is_reload
+            && let Some(step) = Box::pin(self.copy_if_late(&reader)).await
+        {
+            return step;
+        }
         match reader.head().await {
             Ok(Some(fill_head)) => self.admit(reader, fill_head, None).await,
             Ok(None) => Step::Retry(RetryReason::Moved),
@@ -48,6 +53,11 @@ impl Context<'_> {
     }
 
     pub(super) async fn join(&mut self, reader: Reader, may_read: bool) -> Step {
+        if self.attempt.is_reload
+            && let Some(step) = Box::pin(self.copy_if_late(&reader)).await
+        {
+            return step;
+        }
         if !self.is_in_time(&reader).await {
             return Step::Retry(match self.attempt.has_seen_error() {
                 true => RetryReason::Failed(Failure::ServerError),

@@ -23,14 +23,13 @@ use model::limits::origins::CHECKS_MAX;
 use model::{
     Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path, RequestHeaders,
 };
-use placement::Shields;
 use policy::Scheme;
 use ports::resolved::Resolved;
 use ports::{CheckOutcome, OriginAnswer, OriginError};
 
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
-use crate::origin::shields::living;
+use crate::origin::shields;
 use crate::quota::Quota;
 use crate::world::World;
 use crate::world::health::fault_of;
@@ -108,15 +107,8 @@ fn is_due(key: &CacheKey, interval: Duration, since: Moment, now: Moment) -> boo
 }
 
 fn is_checker(world: &World, origin: &Origin) -> bool {
-    let mesh = world.members.mesh();
-    let Some(me) = mesh.view.seat_of(&world.name) else { return false };
-    let chosen = world.shields(origin);
-    let shields = match chosen.as_shields() {
-        Shields::Nobody => Shields::All,
-        shields => shields,
-    };
     let key = CacheKey::of(&[origin.server().as_bytes()]);
-    living(world, &mesh, shields, &key).take(CHECKERS).any(|seat| seat == me)
+    shields::owners(world, origin, &key).iter().take(CHECKERS).any(|name| *name == world.name)
 }
 
 async fn check(world: &World, site: &Arc<Distribution>, at: usize) {

@@ -97,11 +97,6 @@ pub(crate) fn peer_timeout(resolved: &Resolved, headers: &HeaderMap) -> Duration
     origins.map(|origin| origin.head_timeout(headers) + PEER_MARGIN).fold(PEER_FIRST_BYTE, Ord::max)
 }
 
-/// Whether `origin` may hold a request with `headers` on purpose, as a long poll or event stream.
-fn may_be_quiet(origin: &Origin, headers: &HeaderMap) -> bool {
-    origin.head_timeout(headers).as_secs() > origin.response_timeout_seconds.into()
-}
-
 /// The way from this node to the origins of one distribution.
 struct Line<'a> {
     world: &'a World,
@@ -179,7 +174,7 @@ impl Line<'_> {
                 return self.hedged(second, outgoing).await;
             }
             // That it takes long says nothing about the origin.
-            Choice::First if may_be_quiet(first, outgoing.headers.base()) => {
+            Choice::First if first.may_be_quiet(outgoing.headers.base()) => {
                 first.head_timeout(outgoing.headers.base())
             }
             Choice::First => health.substitute_after(host.now()),
@@ -212,7 +207,7 @@ impl Line<'_> {
     ) -> impl Future<Output = Answered> + 'a {
         // A request that only waits for its turn gains nothing from a second one.
         let may_hedge = origin.hedge
-            && !may_be_quiet(origin, outgoing.headers.base())
+            && !origin.may_be_quiet(outgoing.headers.base())
             && !self.world.health.limits.is_reached(origin);
         match may_hedge {
             true => Either::Left(Box::pin(self.twice_if_late(origin, outgoing))),

@@ -11,7 +11,7 @@ use ports::{Body, BodyError, Chunk, Host, Journal, OriginAnswer, OriginError, Or
 use crate::origin::outgoing::Outgoing;
 use crate::origin::response::Changes;
 use crate::origin::turn::Turn;
-use crate::origin::{signing, unsent};
+use crate::origin::{signing, unsent, ways};
 use crate::world::World;
 use crate::world::health::limit::FixedLimit;
 use crate::world::health::queue::Permit;
@@ -51,11 +51,15 @@ pub(crate) async fn with(
         Some(limit) => Some(Box::pin(limit.take(&world.host, party, demand.clone())).await?),
         None => None,
     };
-    let health = world.health.of(site, origin, outgoing.uses_tls(origin));
+    let tls = outgoing.uses_tls(origin);
+    let health = world.health.of(site, origin, tls);
     let turn = match demand.filter(|_| origin.adaptive_concurrency) {
-        Some(demand) => Some(Turn::take(world, resolved, &health, party, demand).await?),
+        Some(demand) => {
+            Some(Turn::take(world, resolved, (origin, tls), &health, party, demand).await?)
+        }
         None => None,
     };
+    let relay = ways::choose(world, resolved, origin, &health, &outgoing);
     let occasion = outgoing.occasion;
     let changes = Changes::of(&outgoing, origin, resolved);
     let original_head = outgoing.original_head.clone();
@@ -69,9 +73,10 @@ pub(crate) async fn with(
     });
     let sent = health.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = health.begin();
-    let answered = match confined {
-        Ok(()) => world.origins.fetch(permit, request).await,
-        Err(error) => Err(error),
+    let answered = match (confined, relay) {
+        (Ok(()), None) => world.origins.fetch(permit, request).await,
+        (Ok(()), Some(relay)) => Box::pin(relay.fetch(world, permit, request)).await,
+        (Err(error), _) => Err(error),
     };
     report(answered.as_ref().map(|answer| answer.status));
     let result = match &answered {
@@ -88,6 +93,9 @@ pub(crate) async fn with(
                 true => all.note_unreachable(),
                 false => all.note(now, party, path.ring_point()),
             });
+        }
+        if result.is_ok() && resolved.distribution.prefer.is_some() {
+            health.note_member_latency(latency);
         }
         let change = sent.ended(now, result, world.host.dice() as u64);
         tell(&*world.journal, &health.server, change);

@@ -1,6 +1,6 @@
 //! A request on its way to an origin, before it is known which one gets it.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arrayvec::ArrayString;
 use caching::{CDN_LOOP, Passage};
@@ -10,7 +10,7 @@ use model::fields::REQUEST_ID;
 use model::limits::NAME_BYTES_MAX;
 use model::origin::OriginProtocolPolicy;
 use model::url::with_raw_query;
-use model::{Distribution, Origin, Party, RequestHeaders};
+use model::{Distribution, NodeName, Origin, Party, RequestHeaders};
 use policy::Behalf;
 use ports::account::OriginalHead;
 use ports::resolved::Resolved;
@@ -42,6 +42,10 @@ pub struct Outgoing {
     pub occasion: Occasion,
     /// Gets the head of the response before it is changed.
     pub original_head: Option<OriginalHead>,
+    /// Whether it is a viewer's pass or write, which a shield may send in place of this node.
+    pub may_be_relayed: bool,
+    /// Gets the shield that has done so.
+    pub relayed_by: Option<Arc<OnceLock<NodeName>>>,
     /// Set if it begins an object for the cache.
     pub(crate) demand: Option<FillDemand>,
 }
@@ -60,15 +64,20 @@ impl Outgoing {
             behalf: Behalf::OneViewer,
             occasion: Occasion::Wish,
             original_head: None,
+            may_be_relayed: false,
+            relayed_by: None,
             demand: None,
         }
     }
 
     /// The same request again, if it may be sent more than once: it only reads, and has no content.
     pub(crate) fn again(&self) -> Option<Outgoing> {
+        self.may_be_repeated().then(|| self.head())
+    }
+
+    pub(super) fn may_be_repeated(&self) -> bool {
         let only_reads = [Method::GET, Method::HEAD, Method::OPTIONS].contains(&self.method);
-        let may_repeat = only_reads && self.websocket.is_none() && matches!(self.body, Body::Empty);
-        may_repeat.then(|| self.head())
+        only_reads && self.websocket.is_none() && matches!(self.body, Body::Empty)
     }
 
     /// The same request without content.
@@ -85,6 +94,8 @@ impl Outgoing {
             behalf: self.behalf,
             occasion: self.occasion,
             original_head: self.original_head.clone(),
+            may_be_relayed: self.may_be_relayed,
+            relayed_by: self.relayed_by.clone(),
             demand: self.demand.clone(),
         }
     }

@@ -7,6 +7,7 @@
 use http::{HeaderMap, Method, StatusCode};
 use model::fields::{REQUEST_ID, stored};
 use model::{Authority, Origin};
+use policy::folder::FolderRequest;
 use policy::location::Hop;
 use policy::{Behalf, origin_response};
 use ports::resolved::Resolved;
@@ -44,6 +45,11 @@ impl<'a> Changes<'a> {
         let behavior = resolved.behavior();
         if let Some((requested, tls)) = &self.hop {
             Hop { origin, tls: *tls, requested }.rewrite(headers);
+        }
+        if !origin.has_address() {
+            let site = &resolved.distribution;
+            let path = &resolved.stored_url.path;
+            FolderRequest { site, behavior, origin, path }.apply(status, headers);
         }
         match (status, self.behalf) {
             _ if !self.is_read => {}

@@ -30,7 +30,7 @@ pub fn shield_region(origin: &Origin, state: &State, members: &dyn Members) -> O
 /// node is such a shield itself.
 pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<NodeName> {
     let mesh = world.members.mesh();
-    let chosen = world.shields(origin).or_standby(origin, &world.ledger.state(), &mesh);
+    let chosen = world.present_shields(origin, key);
     let is_here = match &chosen {
         Chosen::Of(region) => {
             let own = mesh.view.region_of(&world.name).unwrap_or(&world.region);
@@ -46,6 +46,17 @@ pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<Node
     owners.sort_by_cached_key(|name| world.avoids(name, key));
     owners.truncate(TIER_ATTEMPTS_MAX);
     owners
+}
+
+/// The living owners of `key` among the shields before `origin`, or among all if it has none.
+pub(crate) fn owners(world: &World, origin: &Origin, key: &CacheKey) -> Vec<NodeName> {
+    let mesh = world.members.mesh();
+    let chosen = world.shields(origin);
+    let shields = match chosen.as_shields() {
+        Shields::Nobody => Shields::All,
+        shields => shields,
+    };
+    living(world, &mesh, shields, key).map(|seat| mesh.view.member(seat).name.clone()).collect()
 }
 
 /// The living owners of `key` among `shields`, in their order. This node counts as alive.

@@ -9,13 +9,14 @@ use caching::{Rules, Storability};
 use flow::adaptive::{AdaptiveLimit, PROMPT};
 use futures_util::FutureExt;
 use http::StatusCode;
-use model::{CacheKey, Party};
+use model::{CacheKey, Origin, Party};
 use ports::resolved::Resolved;
 use ports::{OriginAnswer, OriginError};
 
+use crate::origin::mesh_limit;
 use crate::world::World;
 use crate::world::health::OriginHealth;
-use crate::world::health::adaptive::extension;
+use crate::world::health::adaptive::{extension, is_page};
 use crate::world::health::queue::{FillDemand, Permit};
 
 /// How long it is remembered what the responses of a kind are like.
@@ -27,12 +28,22 @@ impl Turn {
     pub(super) async fn take(
         world: &World,
         resolved: &Resolved,
+        (origin, tls): (&Origin, bool),
         health: &OriginHealth,
         party: Party,
         demand: FillDemand,
     ) -> Result<Turn, OriginError> {
         let host = &world.host;
-        let queue = health.adaptive.of(&resolved.requested_url.path);
+        let is_page = is_page(&resolved.requested_url.path);
+        let kind_limit = health.adaptive.of(is_page);
+        mesh_limit::keep_reporting(
+            world,
+            &resolved.distribution,
+            (origin, tls),
+            is_page,
+            kind_limit,
+        );
+        let queue = &kind_limit.queue;
         let permit = queue.try_take(host);
         if permit.is_some()
             || world.fills.marks.costly.get(kind(resolved), host.now()) == Some(false)

@@ -20,7 +20,7 @@ pub(super) struct Spare {
 }
 
 /// Whether the origin has not got the request after this error.
-pub(super) fn was_not_sent(error: &OriginError) -> bool {
+pub(crate) fn was_not_sent(error: &OriginError) -> bool {
     matches!(
         error,
         OriginError::Unreachable(_)

@@ -18,8 +18,11 @@ use crate::world::World;
 /// Passes a hit to the journal, if that wants a sample.
 pub(crate) fn offer(world: &Arc<World>, request: &CacheRequest, representation: &Representation) {
     let Some(entry) = representation.cached() else { return };
-    // The shield would compare a resized image with its original.
-    if !world.journal.wants_sample() || request.headers.metadata.image.is_some() {
+    // The shield would compare a resized image with its original, and a target with its redirect.
+    if !world.journal.wants_sample()
+        || request.headers.metadata.image.is_some()
+        || request.target().is_some()
+    {
         return;
     }
     let (Some(copy), Some(owner)) = (entry.copy(), owner(world, request)) else { return };

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use caching::Encoding;
-use http::header::{DATE, IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
+use http::header::{IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 use http::{HeaderMap, StatusCode};
 use model::fields::{Common, Patched, stored};
 use model::object::Head;
@@ -24,6 +24,8 @@ use crate::world::World;
 const ACCEPT_RANGES: Common = Common::named("accept-ranges");
 const AGE: Common = Common::named("age");
 const CACHE_STATUS: Common = Common::named("cache-status");
+const CONTENT_TYPE: Common = Common::named("content-type");
+const DATE: Common = Common::named("date");
 const ETAG: Common = Common::named("etag");
 /// The stored fields of a 304 with an entity tag, as in [`caching::not_modified_fields`].
 const OF_A_304: [Common; 8] = [
@@ -31,7 +33,7 @@ const OF_A_304: [Common; 8] = [
     Common::named("cache-groups"),
     Common::named("cdn-cache-control"),
     Common::named("content-location"),
-    Common::named("date"),
+    DATE,
     ETAG,
     Common::named("expires"),
     VARY,
@@ -63,8 +65,8 @@ impl<'a> Prepared<'a> {
         account: &'a Account,
     ) -> Option<Prepared<'a>> {
         let copy = representation.stored()?;
-        let Object { head, body_bytes, .. } = &copy.object;
-        let preparation = copy.preparation(|| prepare(representation.head(), *body_bytes));
+        let head = &copy.object.head;
+        let preparation = copy.preparation(|| prepare(&copy.object));
         let age = head.age_at(world.host.now());
         let head = Patched::of(head.headers.clone());
         Some(Prepared {
@@ -151,17 +153,21 @@ fn has_same_tag(request: &RequestHeaders, stored: &Fields) -> bool {
         && stored.first(ETAG).is_some_and(|etag| caching::has_tag(request, etag))
 }
 
-fn prepare(head: &Head, body_bytes: u64) -> Preparation {
-    let Head { status, headers, .. } = head;
-    let is_complete = headers.contains_key(DATE) && !headers.keys().any(caching::is_hop_by_hop);
-    let has_mark = headers.keys().any(stored::is_internal);
-    let has_several_tags = headers.get_all(ETAG.as_header()).iter().nth(1).is_some();
-    if *status != StatusCode::OK || !is_complete || has_mark || has_several_tags {
+fn prepare(object: &Object) -> Preparation {
+    let Head { status, headers, .. } = &object.head;
+    let is_never_sent = |name| caching::is_hop_by_hop(&name) || stored::is_internal(&name);
+    let is_complete = headers.first(DATE).is_some() && !headers.uncommon_names().any(is_never_sent);
+    if *status != StatusCode::OK || !is_complete || headers.count_of(ETAG) > 1 {
         return Preparation::Unfit;
     }
-    match caching::encoding(&HeaderMap::new(), None, head, Some(body_bytes)) {
+    // Most hits from a disk are first hits, and most of them are no text.
+    if !headers.first(CONTENT_TYPE).is_some_and(caching::is_text) {
+        return Preparation::Plain;
+    }
+    let head = object.head.unpacked();
+    match caching::encoding(&HeaderMap::new(), None, &head, Some(object.body_bytes)) {
         Encoding::Never(_) => Preparation::Plain,
-        _ if caching::varies_by_coding(headers) => Preparation::EncodableWithVary,
+        _ if caching::varies_by_coding(&head.headers) => Preparation::EncodableWithVary,
         Encoding::Plain | Encoding::As(_) => Preparation::Encodable,
     }
 }

@@ -15,16 +15,18 @@ use futures_util::stream::{self, BoxStream};
 use model::limits::{CATCH_UP, SLICE_ATTEMPTS_MAX, SLICE_BYTES, SLICES_AHEAD_MAX, SLICES_BEYOND};
 use ports::body::Cut;
 use ports::{Body, BodyError, BodyStream, Chunk};
+use wire::exchange::Failure;
 
 use crate::buffer::Absent;
 use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
-use crate::lend;
 use crate::representation::{Form, Opened, Representation, Sliced};
 use crate::slice::open::SliceRequest;
 use crate::world::World;
+use crate::{lend, renewal};
 
 /// The part of the body that `cut` selects, and the permission to send it.
+#[inline]
 pub(crate) fn body(
     world: &Arc<World>,
     request: &CacheRequest,
@@ -185,7 +187,16 @@ impl Assembly {
         {
             return Err(Absent::Overtaken);
         }
-        SliceRequest::new(world, request, manifest, number).open(download.as_ref(), None).await
+        match SliceRequest::new(world, request, manifest, number)
+            .open(download.as_ref(), None)
+            .await
+        {
+            Err(Absent::Failed(Failure::Redirect)) => {}
+            opened => return opened,
+        }
+        // The signature of a redirect's target has probably expired.
+        *request = Box::pin(renewal::renewed(world, request)).await.ok_or(Failure::Redirect)?;
+        SliceRequest::new(world, request, manifest, number).open(None, None).await
     }
 
     fn fetch_ahead(&mut self, number: u64) {

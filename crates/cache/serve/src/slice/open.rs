@@ -178,6 +178,9 @@ impl<'a> SliceRequest<'a> {
         let bypass = self.request.bypass;
         let fill_head = match reader.head().await {
             Ok(Some(fill_head)) => fill_head,
+            Err(Absent::Failed(Failure::Redirect)) if self.may_have_better_url(&reader) => {
+                return Step::Retry(Some(bypass));
+            }
             Err(failed @ Absent::Failed(_)) => return Step::Fail(failed),
             // The origin itself is asked before the manifest is given up.
             _ => return Step::Retry(Some(CacheBypass::All).filter(|all| *all != bypass)),
@@ -190,6 +193,12 @@ impl<'a> SliceRequest<'a> {
             }
             Arrival::FromBefore => Step::Retry(Some(CacheBypass::All)),
         }
+    }
+
+    /// Whether the fill of `reader` had another signed URL, and this request has an attempt left.
+    fn may_have_better_url(&self, reader: &Reader) -> bool {
+        let refused = reader.fill().request_headers.metadata.redirect_target.as_deref();
+        refused != self.request.target() && self.retries + 1 < SLICE_ATTEMPTS_MAX
     }
 
     /// Drops the manifest if no slice of its version is to be had (rule R3).

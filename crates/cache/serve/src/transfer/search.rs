@@ -59,7 +59,7 @@ impl Search {
         if mesh.view.members().len() == 1 || !world.tiers.may_vote() {
             return None;
         }
-        let origin = request.resolved.distribution.origin_of(request.behavior())?;
+        let origin = world.shielded_origin(&request.resolved)?;
         let id = (request.site().clone(), origin.id.clone());
         let searches = &world.fills.searches;
         searches.observe(&mesh, world.host.now());
@@ -89,7 +89,7 @@ impl Search {
                 &|peer| {
                     except != Some(&peer.name)
                         && (pays(peer) || is_far_shield(peer))
-                        && !world.outliers.is_ejected(&peer.name)
+                        && !world.outliers.is_slow(&peer.name)
                         && !searches.backs_off_from(&peer.name, world.host.now())
                 },
             );
@@ -124,6 +124,9 @@ impl Search {
                 }
                 return Some((key, entry));
             }
+        }
+        if !self.far_shields.is_empty() {
+            world.fills.searches.note_far_miss(&self.origin);
         }
         None
     }

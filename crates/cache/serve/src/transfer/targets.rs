@@ -19,8 +19,9 @@ pub(super) const COPIES: usize = 2;
 pub(super) fn holders(world: &World, key: &CacheKey, origin: Option<&Origin>) -> Vec<NodeName> {
     let mesh = without_drained(world);
     let region = mesh.view.region_of(&world.name).unwrap_or(&world.region);
-    let shields = origin
-        .map_or(Chosen::All, |it| world.shields(it).or_standby(it, &world.ledger.state(), &mesh));
+    let shields = origin.map_or(Chosen::All, |it| {
+        world.shields(it).or_standby(it, &world.ledger.state(), &mesh, &|_| false)
+    });
     let first = mesh.view.shield_owners(shields.as_shields(), key, |it| mesh.is_alive(it));
     let seats = first.into_iter().chain(mesh.view.owners(Tier::Shield, region, key));
     names(&mesh, seats.chain(mesh.view.previous_owners(region, &[*key])))

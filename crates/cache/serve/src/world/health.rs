@@ -15,7 +15,8 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use flow::pool::Member;
+use flow::pool::{Delay, Member};
+use flow::ways::Ways;
 use flow::{Admission, Breaker, Budget, Change, Checks, Failures, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin};
@@ -50,6 +51,10 @@ pub(crate) struct OriginHealth {
     /// Its name and port.
     pub(crate) server: String,
     pub(crate) adaptive: AdaptiveLimits,
+    /// The ways of passes and writes to it.
+    pub(crate) ways: Mutex<Ways>,
+    /// Its distance and its load, as a member of a pool that prefers near ones.
+    pub(crate) delay: Mutex<Delay>,
     /// Whether it has redirected a health check to HTTPS.
     pub(crate) needs_https: AtomicBool,
     record: Mutex<Record>,
@@ -250,7 +255,26 @@ impl OriginHealth {
                 || admission != Admission::Go && failures.are_general(),
             under_way: under_way + waiting,
             recovered: checks.recovered(now),
+            delay: Duration::ZERO,
         }
+    }
+
+    /// The requests of this node that are in progress.
+    pub(crate) fn under_way(&self) -> u32 {
+        lock(&self.record).under_way
+    }
+
+    /// What its distance and its load would add to a further request.
+    pub(crate) fn member_delay(&self) -> Duration {
+        let under_way = self.under_way();
+        let waiting = self.adaptive.waiting();
+        lock(&self.delay).estimate(under_way, waiting)
+    }
+
+    /// Notes the `latency` of a response, for [`OriginHealth::member_delay`].
+    pub(crate) fn note_member_latency(&self, latency: Duration) {
+        let under_way = self.under_way();
+        lock(&self.delay).note_latency(under_way, latency);
     }
 
     /// Whether its health checks time out.

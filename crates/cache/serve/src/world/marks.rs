@@ -42,6 +42,11 @@ pub(crate) struct Marks {
     pub(crate) costly: MarkTable<CacheKey, bool>,
     /// The derived objects that were just computed in the background, or tried.
     pub(crate) derived: MarkTable<CacheKey>,
+    /// The signed URLs for which a redirect's target has confirmed the `ETag` of a copy.
+    pub(crate) confirmed: MarkTable<CacheKey>,
+    /// The servers that the log has named since redirects to them are not followed, and their number
+    /// for each site.
+    pub(crate) unfollowed: MarkTable<CacheKey, u8>,
     /// The images that a worker has refused, by the key of their content.
     pub(crate) bad_images: MarkTable<CacheKey, ImageFailure>,
     /// The sizes of images that this edge has not got. Any new entry of the log ends such a mark.

@@ -21,6 +21,9 @@ const SAMPLING_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// A far shield delays each miss by a round trip, so it is given up after fewer of them. One in
 /// [`SAMPLING`] still asks it, until there was no hit for [`TIME_MAX`].
 const FAR_MISSES_MAX: u64 = 64;
+/// The same for the searches that may end in vain before its first hit. It often has nothing at all,
+/// as for a new site.
+const FAR_FIRST_SEARCHES_MAX: u64 = 8;
 
 /// After so many timeouts in a row, a node is not asked for a while: every miss would wait for it.
 const TIMEOUTS_MAX: u32 = 3;
@@ -53,6 +56,8 @@ struct Yield {
 struct FarYield {
     began_at: Moment,
     last: Yield,
+    /// The searches that have found nothing, until one has.
+    first_searches: Option<u64>,
 }
 
 impl Searches {
@@ -92,11 +97,14 @@ impl Searches {
         if far.len() >= STANDINGS_MAX && !far.contains_key(key) {
             return false;
         }
-        let first = FarYield { began_at: now, last: Yield { hit_at: now, misses: 0 } };
-        let Yield { hit_at, misses } = &mut far.entry(key.clone()).or_insert(first).last;
+        let last = Yield { hit_at: now, misses: 0 };
+        let first = FarYield { began_at: now, last, first_searches: Some(0) };
+        let FarYield { last: Yield { hit_at, misses }, first_searches, .. } =
+            far.entry(key.clone()).or_insert(first);
         *misses += 1;
         let time = now.since(*hit_at);
-        match *misses <= FAR_MISSES_MAX {
+        let seems_empty = first_searches.is_some_and(|it| it >= FAR_FIRST_SEARCHES_MAX);
+        match *misses <= FAR_MISSES_MAX && !seems_empty {
             true => time < SAMPLING_TIME_MAX,
             false => time < TIME_MAX && misses.is_multiple_of(SAMPLING),
         }
@@ -107,6 +115,15 @@ impl Searches {
         let far = &mut lock(&self.0).far;
         if let Some(known) = far.get_mut(key).filter(|it| age >= now.since(it.began_at)) {
             known.last = Yield { hit_at: now, misses: 0 };
+            known.first_searches = None;
+        }
+    }
+
+    /// Notes that no far shield had a copy.
+    pub(crate) fn note_far_miss(&self, key: &SearchKey) {
+        let far = &mut lock(&self.0).far;
+        if let Some(searches) = far.get_mut(key).and_then(|it| it.first_searches.as_mut()) {
+            *searches += 1;
         }
     }
 
@@ -154,6 +171,14 @@ fn digest(Mesh { view, alive }: &Mesh) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn far_shields_that_never_had_a_copy_delay_few_misses() {
+        let searches = Searches::default();
+        let key = ("site".parse().unwrap(), "origin".to_owned());
+        let asking = (0..64).filter(|_| searches.begin_far(&key, Moment::START));
+        assert_eq!(asking.inspect(|_| searches.note_far_miss(&key)).count(), 8 + 7);
+    }
 
     #[test]
     fn far_shields_are_asked_for_as_long_as_they_have_old_copies() {

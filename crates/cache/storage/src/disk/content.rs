@@ -27,6 +27,9 @@ const AGES: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// The bytes of the fields and the small body of one entry, with all names.
 const ABOUT_BYTES_MAX: usize = 1024 * 1024;
 
+/// The same without the fields and the body, for most entries.
+const ABOUT_BYTES_USUAL: usize = 320;
+
 /// A record is found by one URL. That of a derived object with several has this path instead, and
 /// is read to learn them.
 pub(crate) const SEVERAL_PATHS: &str = "";
@@ -136,8 +139,9 @@ impl Context {
                 (Content::Derived(Copied::of(copy), *kind, others.collect()), url, body(copy))
             }
         };
+        let bytes = ABOUT_BYTES_USUAL + entry.copy().map_or(0, |it| it.object.head.headers.bytes());
         let about = About { mesh: self.mesh(), written: self.stamp(), content };
-        Some(Record { key, url, about: wire::codec::encode(&about), body })
+        Some(Record { key, url, about: wire::codec::encode_within(bytes, &about), body })
     }
 
     fn url(&self, copy: &CachedResponse) -> u64 {

@@ -10,7 +10,7 @@ use model::limits::BLOCK_BYTES;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev, retry_on_intr};
 
-use crate::disk::blocks::BlockPool;
+use crate::disk::blocks::{Block, BlockPool};
 use crate::disk::reservation;
 
 /// The name of the file in the directory that the operator gives.
@@ -45,9 +45,10 @@ pub trait Device: Send + Sync + 'static {
         let pool = self.pool();
         let block = |from| pool.take(BLOCK_BYTES.min(bytes - from));
         let mut blocks: Vec<_> = (0..bytes).step_by(BLOCK_BYTES).map(block).collect();
-        let mut buffers: Vec<_> = blocks.iter_mut().map(|block| IoSliceMut::new(block)).collect();
+        let mut buffers: Vec<_> =
+            blocks.iter_mut().map(|block| IoSliceMut::new(block.bytes_mut())).collect();
         self.fill(at, &mut buffers, wait)?;
-        Ok(blocks.into_iter().map(|block| pool.freeze(block)).collect())
+        Ok(blocks.into_iter().map(Block::freeze).collect())
     }
 
     /// Where those blocks come from.

@@ -20,7 +20,7 @@ use ports::Ownership;
 use crate::disk::device::Device;
 use crate::disk::format::{BLOCK, Row, print};
 use crate::disk::places::Place;
-use crate::disk::record::Record;
+use crate::disk::record::{BodySums, Record};
 use crate::disk::shares::Site;
 use crate::disk::volume::{InMemory, Segment, Volume};
 pub(crate) use eviction::Evictions;
@@ -166,6 +166,20 @@ impl<D: Device> Log<D> {
         site: Option<Arc<Site>>,
         ownership: Ownership,
     ) -> io::Result<bool> {
+        self.append_summed(record, &record.body_sums(self.volume.layout.id), site, ownership)
+    }
+
+    /// The same with the `sums` of its body. Those for an earlier cache are computed again.
+    pub(crate) fn append_summed(
+        &mut self,
+        record: &Record,
+        sums: &BodySums,
+        site: Option<Arc<Site>>,
+        ownership: Ownership,
+    ) -> io::Result<bool> {
+        if sums.id != self.volume.layout.id {
+            return self.append(record, site, ownership);
+        }
         let (bytes, max) = (record.bytes(), site.as_ref().map_or(u64::MAX, |site| site.max()));
         if bytes > self.volume.layout.record_bytes_max().min(max) {
             return Ok(false);
@@ -174,7 +188,7 @@ impl<D: Device> Log<D> {
             self.make_room_for(site, bytes)?;
         }
         if self.has_room(bytes) {
-            return self.push(record, ownership, Reason::New(site)).map(|()| true);
+            return self.push(record, sums, ownership, Reason::New(site)).map(|()| true);
         }
         self.complete()?;
         let next = self.next();
@@ -182,7 +196,7 @@ impl<D: Device> Log<D> {
         let segments = self.volume.layout.segments;
         self.has_old_bytes = self.number_at(next.place)?.is_some();
         self.begin(next, (plan.place + segments - next.place - 1) % segments);
-        self.push(record, ownership, Reason::New(site))?;
+        self.push(record, sums, ownership, Reason::New(site))?;
         // Otherwise an older version of it could be copied behind it, and replace it.
         self.flush()?;
         if let Some(number) = self.number_at(plan.place)? {
@@ -213,12 +227,18 @@ impl<D: Device> Log<D> {
         after <= self.volume.layout.segment_bytes
     }
 
-    fn push(&mut self, record: &Record, ownership: Ownership, reason: Reason) -> io::Result<()> {
+    fn push(
+        &mut self,
+        record: &Record,
+        sums: &BodySums,
+        ownership: Ownership,
+        reason: Reason,
+    ) -> io::Result<()> {
         let blocks = (record.bytes() / BLOCK) as u32;
         let at = (self.end() / BLOCK) as u32;
         let row = Row { print: print(&record.key), url: record.url, at, blocks, ownership };
         let place = self.volume.place_of(self.segment.place, &row);
-        for piece in record.write(self.volume.layout.id, self.segment.number) {
+        for piece in record.write(sums, self.segment.number) {
             if self.buffered_bytes + piece.len() > BUFFER_BYTES {
                 self.flush()?;
             }

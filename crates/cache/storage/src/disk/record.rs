@@ -37,6 +37,13 @@ pub struct Record {
     pub body: Vec<Bytes>,
 }
 
+/// The checksums of a body's slices. Any thread can compute them for the one that writes.
+pub(crate) struct BodySums {
+    /// The random number of the disk that they are for.
+    pub(crate) id: u64,
+    sums: Vec<u8>,
+}
+
 /// The intact start of a record.
 pub(crate) struct Start {
     /// The record without its body.
@@ -68,19 +75,26 @@ impl Record {
         self.lengths().record()
     }
 
+    pub(crate) fn body_sums(&self, id: u64) -> BodySums {
+        let mut body = self.body.clone();
+        let mut sums = Vec::new();
+        for bytes in self.lengths().slices() {
+            sums.put_u64_le(sum(id, &take(&mut body, bytes).expect("they were counted")));
+        }
+        BodySums { id, sums }
+    }
+
     /// Its bytes as part of segment `number`. The body is not copied.
-    pub(crate) fn write(&self, id: u64, number: u64) -> impl Iterator<Item = Bytes> {
-        let (lengths, mut body) = (self.lengths(), self.body.clone());
+    pub(crate) fn write(&self, sums: &BodySums, number: u64) -> impl Iterator<Item = Bytes> {
+        let lengths = self.lengths();
         let mut start = Vec::with_capacity(lengths.start() as usize);
         start.put_slice(self.key.as_bytes());
         for word in [number, self.url, lengths.about << 32 | lengths.body, 0] {
             start.put_u64_le(word);
         }
         start.put_slice(&self.about);
-        for bytes in lengths.slices() {
-            start.put_u64_le(sum(id, &take(&mut body, bytes).expect("they were counted")));
-        }
-        let checksum = sum(id, &[&start[..SUMMED], &start[BLOCK as usize..]]);
+        start.put_slice(&sums.sums);
+        let checksum = sum(sums.id, &[&start[..SUMMED], &start[BLOCK as usize..]]);
         (&mut start[SUMMED..]).put_u64_le(checksum);
         let padding = &PADDING[..(lengths.record() - lengths.start() - lengths.body) as usize];
         once(start.into()).chain(self.body.iter().cloned()).chain([padding.into()])
@@ -91,7 +105,10 @@ impl Record {
         let mut start = Start::take(id, &mut pieces)?;
         for (number, bytes) in (0..).zip(start.lengths.slices()) {
             let slice = start.checked(id, number, take(&mut pieces, bytes)?)?;
-            start.record.body.extend(slice);
+            match number {
+                0 => start.record.body = slice,
+                _ => start.record.body.extend(slice),
+            }
         }
         Some(start.record)
     }
@@ -106,12 +123,13 @@ impl Start {
     /// Takes it out of the first of `pieces`, if it is intact.
     pub(crate) fn take(id: u64, pieces: &mut [Bytes]) -> Option<Start> {
         let head = Head::read(pieces.first()?)?;
-        let mut first = match &take(pieces, head.lengths.start())?[..] {
-            [whole] => whole.clone(),
-            parts => parts.concat().into(),
+        let bytes = head.lengths.start();
+        let mut first = match bytes <= pieces[0].len() as u64 {
+            true => pieces[0].split_to(bytes as usize),
+            false => take(pieces, bytes)?.concat().into(),
         };
         let mut about = first.split_off(BLOCK as usize);
-        let is_intact = sum(id, &[&first[..SUMMED], &about]) == head.sum;
+        let is_intact = sum(id, &[[&first[..SUMMED], &about].concat()]) == head.sum;
         let sums = about.split_off(head.lengths.about as usize);
         let record = Record { key: head.key, url: head.url, about, body: Vec::new() };
         is_intact.then_some(Start { record, lengths: head.lengths, sums })
@@ -162,6 +180,9 @@ impl Lengths {
 }
 
 fn sum(id: u64, pieces: &[impl AsRef<[u8]>]) -> u64 {
+    if let [whole] = pieces {
+        return XxHash3_64::oneshot_with_seed(id, whole.as_ref());
+    }
     let mut sum = XxHash3_64::with_seed(id);
     pieces.iter().for_each(|piece| sum.write(piece.as_ref()));
     sum.finish()
@@ -169,11 +190,14 @@ fn sum(id: u64, pieces: &[impl AsRef<[u8]>]) -> u64 {
 
 /// Takes the first `bytes` out of `pieces`, if there are so many.
 fn take(pieces: &mut [Bytes], mut bytes: u64) -> Option<Vec<Bytes>> {
-    let taken = pieces.iter_mut().filter_map(|piece| {
+    let mut taken = Vec::new();
+    for piece in pieces.iter_mut().filter(|piece| !piece.is_empty()) {
+        if bytes == 0 {
+            break;
+        }
         let count = bytes.min(piece.len() as u64);
         bytes -= count;
-        (count > 0).then(|| piece.split_to(count as usize))
-    });
-    let taken = taken.collect();
+        taken.push(piece.split_to(count as usize));
+    }
     (bytes == 0).then_some(taken)
 }

@@ -288,7 +288,7 @@ fn a_large_record_is_read_in_blocks_that_are_freed_one_by_one() {
     let body: Vec<u8> = (0..251).collect::<Vec<u8>>().repeat(140_000);
     let about = Bytes::from(vec![7; BLOCK_BYTES]);
     let record = Record { key: key(1), url: 1, about, body: vec![body.clone().into()] };
-    let written = record.write(1, 1).collect::<Vec<_>>().concat();
+    let written = record.write(&record.body_sums(1), 1).collect::<Vec<_>>().concat();
     file.write(64, &written).unwrap();
     let mut blocks = file.read_blocks(64, written.len(), Wait::ForDisk).unwrap();
     assert!(Record::read(1, blocks[..blocks.len() - 1].to_vec()).is_none());
@@ -297,12 +297,15 @@ fn a_large_record_is_read_in_blocks_that_are_freed_one_by_one() {
     assert!(read.body.iter().all(|block| block.len() <= BLOCK_BYTES));
     let mut body = read.body;
     // The first block had only fields.
-    assert_eq!(file.pool().0.lock().unwrap().drain(..).count(), 1);
+    assert_eq!(file.pool().spare(), 1);
     drop(body.drain(2..12));
-    assert_eq!(file.pool().0.lock().unwrap().len(), 10);
+    assert_eq!(file.pool().spare(), 11);
     let again = file.read_blocks(64, 10 * BLOCK_BYTES, Wait::ForDisk).unwrap();
     assert!(again.concat() == written[..10 * BLOCK_BYTES]);
-    assert!(file.pool().0.lock().unwrap().is_empty());
+    assert_eq!(file.pool().spare(), 1);
+    for bytes in [20_000, 17_000, 14_000] {
+        assert!(file.read_blocks(128, bytes, Wait::ForDisk).unwrap() == [&written[64..64 + bytes]]);
+    }
 }
 
 #[test]
@@ -347,7 +350,8 @@ fn threads_with_other_work_only_copy_while_no_read_needs_the_disk() {
 /// Caches outlive versions of the program and of its libraries.
 #[test]
 fn the_checksums_of_a_record_are_xxh3() {
-    let written: Vec<u8> = record(1, 1, 6_000).write(9, 1).flatten().collect();
+    let sums = record(1, 1, 6_000).body_sums(9);
+    let written: Vec<u8> = record(1, 1, 6_000).write(&sums, 1).flatten().collect();
     let sum = |bytes: &[u8]| xxhash_rust::xxh3::xxh3_64_with_seed(bytes, 9).to_le_bytes();
     assert_eq!(written[56..64], sum(&[&written[..56], &written[64..88]].concat()));
     assert_eq!(written[80..88], sum(&written[88..6_088]));

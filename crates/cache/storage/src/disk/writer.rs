@@ -8,16 +8,15 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
 use std::thread::park_timeout;
 use std::time::Duration;
 
-use model::CacheKey;
-use ports::{Entry, Ownership};
+use model::DistributionName;
+use ports::Ownership;
 use tokio::sync::oneshot;
 use wire::caches::Urls;
 
 use crate::disk::content::{distribution_of, has_url};
 use crate::disk::device::CacheFile;
 use crate::disk::log::{Evictions, Log};
-use crate::disk::record::Record;
-use crate::disk::shares::Site;
+use crate::disk::record::{BodySums, Record};
 use crate::disk::volume::InMemory;
 use crate::disk::{Condition, DiskOptions, REST, Shared, lock};
 
@@ -30,7 +29,7 @@ const AGE_WINDOW: f32 = 4.0;
 
 /// Work for the thread that writes.
 pub(super) enum Work {
-    Write(Offer),
+    Write(Box<Offer>),
     /// Overwrites all that it has of the URL with these marks.
     Erase(Arc<Erasure>, oneshot::Sender<io::Result<u64>>),
     /// The shares have changed.
@@ -47,10 +46,11 @@ pub(crate) struct Erasure {
     pub(crate) derived: BTreeSet<u64>,
 }
 
-/// An entry to write.
+/// An entry to write. The thread that offers it has encoded and hashed it.
 pub(super) struct Offer {
-    pub(super) key: CacheKey,
-    pub(super) entry: Arc<Entry>,
+    pub(super) record: Record,
+    pub(super) sums: BodySums,
+    pub(super) site: Option<DistributionName>,
     /// The memory that it takes.
     pub(super) bytes: u64,
     pub(super) ownership: Ownership,
@@ -121,13 +121,9 @@ impl Shared {
             };
             self.wake();
             match work {
-                Work::Write(Offer { key, entry, bytes, ownership, occasion }) => {
-                    let is_there = occasion == Occasion::Hit && log.has(&key);
-                    let record = if is_there { None } else { self.context.write(key, &entry) };
-                    let site = entry.distribution().and_then(|name| log.site(name));
-                    drop(entry);
-                    self.queued_bytes.fetch_sub(bytes, Relaxed);
-                    self.write(&mut log, record, site, ownership)?;
+                Work::Write(offer) => {
+                    self.queued_bytes.fetch_sub(offer.bytes, Relaxed);
+                    self.write(&mut log, &offer)?;
                 }
                 Work::SetShares => {
                     log.set_shares(&self.shares.load(), Box::new(distribution_of))?
@@ -148,15 +144,12 @@ impl Shared {
         }
     }
 
-    fn write(
-        &self,
-        log: &mut Log<CacheFile>,
-        record: Option<Record>,
-        site: Option<Arc<Site>>,
-        ownership: Ownership,
-    ) -> io::Result<()> {
-        let Some(record) = record else { return Ok(()) };
-        if !log.append(&record, site, ownership)? {
+    fn write(&self, log: &mut Log<CacheFile>, offer: &Offer) -> io::Result<()> {
+        if offer.occasion == Occasion::Hit && log.has(&offer.record.key) {
+            return Ok(());
+        }
+        let site = offer.site.as_ref().and_then(|name| log.site(name));
+        if !log.append_summed(&offer.record, &offer.sums, site, offer.ownership)? {
             self.dropped.fetch_add(1, Relaxed);
         }
         self.written_bytes.fetch_add(log.take_appended_bytes(), Relaxed);

@@ -136,6 +136,9 @@ fn unstorable(reason: Unstorable) -> NotCached {
             "the origin has sent a page or a 404 in place of a versioned file",
             Some("check that the release at the origin has this file"),
         ),
+        Unstorable::Endless => {
+            ("the response is a live stream, which would be replayed from its start", None)
+        }
         Unstorable::NeverFresh => (
             "the response has no TTL, and neither ETag nor Last-Modified",
             Some("send Cache-Control: s-maxage, or set cache_policy.default_ttl_seconds"),

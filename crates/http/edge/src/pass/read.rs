@@ -6,10 +6,12 @@ use std::sync::Arc;
 use caching::{Unstorable, Why};
 use futures_util::FutureExt;
 use model::image::ImageFailure;
+use model::{NodeName, Origin};
 use ports::Account;
-use ports::account::Verdict;
+use ports::account::{Source, Verdict};
 use serve::UpstreamResponse;
 use serve::origin::Outgoing;
+use serve::redirect::{self, Caching, Obtained};
 use serve::respond::passed;
 use serve::{CacheRequest, Response, World, image, viewer};
 use wire::exchange::Failure;
@@ -39,6 +41,8 @@ pub(super) async fn send(
     let mut outgoing = serve::pass::outgoing(sent);
     outgoing.connection = request.connection(false);
     outgoing.original_head = account.observation.as_ref().map(|it| it.original_head.clone());
+    let relayed_by = account.record.is_some().then(Arc::default);
+    outgoing.relayed_by.clone_from(&relayed_by);
     let answered = match RulePurges::of(edge, &request) {
         Some(purges) => Box::pin(send_and_purge(edge, sent.clone(), outgoing, purges)).await,
         None => serve::pass::for_viewer(world, sent, outgoing).await.map_err(Refusal::from),
@@ -55,17 +59,30 @@ pub(super) async fn send(
             return Err(refusal);
         }
     };
+    if let Some(relayed_by) = relayed_by {
+        account.begin_step("way");
+        account.explain(|| way(for_cache, &answer.source, relayed_by.get()));
+    }
     if let Some(observation) = &account.observation {
         // A shield has changed it already.
         observation.original_head.get_or_init(|| (answer.head.status, answer.head.headers.clone()));
     }
-    account.detail = match (&lookup, reason) {
-        (Some(lookup), PassReason::Uncacheable | PassReason::NotShared | PassReason::AsSent) => {
+    let may_cache =
+        matches!(reason, PassReason::Uncacheable | PassReason::NotShared | PassReason::AsSent);
+    account.detail = match &lookup {
+        Some(lookup) if may_cache => {
             let terms = viewer::note_passed(world, for_cache, lookup.variant, &answer.head);
             Some(terms.map_or_else(Unstorable::as_str, |_| reason.as_str()))
         }
         _ => Some(reason.as_str()),
     };
+    if policy::follow::is_redirect(answer.head.status)
+        && let Some(location) = redirect::location(world, for_cache, &answer.head)
+    {
+        let caching = if may_cache { Caching::Allowed } else { Caching::Bypassed };
+        let found = (Obtained::Passed(answer), location);
+        return Ok(Box::pin(redirect::follow(world, for_cache, found, caching, account)).await?);
+    }
     account.clue = clue.and_then(|clue| advice::passed(clue, world, for_cache, &mut answer));
     if let Some(transform) = request.passed_image
         && let Err(failure) =
@@ -77,6 +94,17 @@ pub(super) async fn send(
         }
     }
     Ok(passed::to_viewer(world, for_cache, *answer, account))
+}
+
+/// How `request` has reached the origin, in words.
+fn way(request: &CacheRequest, source: &Source, relayed_by: Option<&NodeName>) -> String {
+    let mut origins = request.resolved.distribution.origins_of(request.behavior());
+    match (source, relayed_by) {
+        (Source::Peer(shield, _), _) => format!("to the origin through the shield {shield}"),
+        (_, Some(relay)) => format!("to the origin through {relay}, which is faster than direct"),
+        _ if origins.all(Origin::is_relayed) => "to the origin by its via or tunnel".to_owned(),
+        _ => "direct to the origin".to_owned(),
+    }
 }
 
 /// A rule takes this request for a write, so its tags are purged even if the viewer leaves.

@@ -39,6 +39,7 @@ pub(super) async fn send(
     let connection = request.connection(posted.is_some());
     let mut outgoing = outgoing(&mut request);
     outgoing.connection = connection;
+    outgoing.may_be_relayed = true;
     let bytes_max = request.body_bytes_max();
     let (mut body, overrun) =
         body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);

@@ -11,7 +11,7 @@ use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
 use ports::Account;
 use ports::account::{Source, Verdict};
-use serve::{Response, World};
+use serve::{Headers, Response, World};
 
 use super::{Exchange, error_page};
 use crate::decision::Handler;
@@ -88,7 +88,11 @@ pub(super) fn headers(cx: &mut Exchange, response: &mut Response) {
         response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));
     }
     let policy = &request.resolved.behavior().response_headers_policy;
-    if !policy.changes_nothing() {
+    if let Headers::Patched(head) = &mut response.headers
+        && policy.has_only_security_headers()
+    {
+        policy::secure_hit(&policy.security_headers, head);
+    } else if !policy.changes_nothing() {
         let timing = request.tells_timing.then(|| timing(world, &cx.account));
         let dressing = Dressing { asked: &request.asked, timing };
         policy::dress(policy, &dressing, response.headers.unpacked());

@@ -5,8 +5,8 @@ use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use http::header::{CONTENT_TYPE, SET_COOKIE};
-use http::{HeaderMap, StatusCode};
+use http::header::{CONTENT_TYPE, RETRY_AFTER, SET_COOKIE};
+use http::{HeaderMap, HeaderValue, StatusCode};
 use model::rule::Mode;
 use model::{Distribution, Path};
 use policy::rules::headers::change_response;
@@ -78,7 +78,12 @@ impl Rules {
             bandwidth_limit = bandwidth_limit.or(rule.bandwidth_limit);
         }
         if let Some(own) = self.own_headers {
-            response.headers.unpacked().extend(own);
+            let headers = response.headers.unpacked();
+            headers.extend(own);
+            // It tells crawlers that the pages are not gone, as during maintenance.
+            if response.status == StatusCode::SERVICE_UNAVAILABLE {
+                headers.entry(RETRY_AFTER).or_insert(HeaderValue::from_static("120"));
+            }
         }
         if !self.set_cookies.is_empty() {
             policy::rules::forward_auth::make_private(response.headers.unpacked());

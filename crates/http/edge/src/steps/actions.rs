@@ -7,6 +7,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Method, StatusCode};
 use model::Freshness;
+use model::fields::folder::TARGET;
 use model::limits::CONFIRM;
 use policy::Unencryptable;
 use policy::cors::is_allowed_preflight;
@@ -16,7 +17,7 @@ use ports::{Body, authenticates_connection};
 use serve::cache_status;
 use serve::{Consistency, Response, trace, viewer};
 
-use super::{Context, Flow, image_guards};
+use super::{Context, Flow, folder, image_guards};
 use crate::decision::{Decision, ImageLookup, Lookup, PassReason};
 use crate::refusal::Refusal;
 use crate::request::{Io, Kind};
@@ -204,6 +205,24 @@ pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     call.boxed()
 }
 
+pub(super) fn folder(cx: &mut Context<'_>) -> Flow {
+    if !policy::folder::is_used_by(cx.request.site()) {
+        return NEXT;
+    }
+    check(rules::choose_origin(cx.request, cx.account))?;
+    let is_error_page = cx.request.kind == Kind::ErrorPage;
+    match cx.parent {
+        Some(parent) if is_error_page => folder::inherit_authentication(cx.request, parent),
+        Some(parent) => check(folder::lead_to_folder(cx.request, parent, cx.account))?,
+        None => {}
+    }
+    folder::prepare(cx.request, cx.progress.snapshot.as_mut());
+    if is_error_page {
+        rules::pack_headers(cx.request);
+    }
+    NEXT
+}
+
 /// Prepares the headers for the tiers, and checks the final path and origin.
 pub(super) fn origin(cx: &mut Context<'_>) -> Flow {
     rules::pack_headers(cx.request);
@@ -277,6 +296,9 @@ pub(super) fn bypass(cx: &mut Context<'_>) -> Flow {
     let request = &*cx.request;
     let matched = match &request.rule_effects {
         Some(effects) if effects.bypasses_cache => Some(policy::bypass::Match::Rule),
+        _ if request.kind == Kind::FolderTarget && request.headers.contains_key(TARGET) => {
+            Some(policy::bypass::Match::Path)
+        }
         _ if request.other_behaviors.is_empty() => request.resolved.bypass(&request.headers),
         _ => behaviors::bypass(request).or_else(|| request.resolved.bypass(&request.headers)),
     };
@@ -315,8 +337,8 @@ pub(super) fn image(cx: &mut Context<'_>) -> Flow {
     )
 }
 
-/// Lets a purge of the file's usual URL cover the response: that of an odd spelling, and that of the
-/// origin's optimizer for `/_next/image`.
+/// Lets a purge of the file's usual URL cover the response: that of an odd spelling, that of the
+/// origin's optimizer for `/_next/image`, and a folder's for `/about`.
 pub(super) fn other_urls(cx: &mut Context<'_>) -> Flow {
     let resolved = &cx.request.resolved;
     let mut urls = usual_spellings(&resolved.stored_url.path);
@@ -326,6 +348,9 @@ pub(super) fn other_urls(cx: &mut Context<'_>) -> Flow {
     }
     if resolved.has_other_urls() {
         urls.extend(resolved.earlier_paths().flat_map(usual_spellings));
+    }
+    if cx.progress.snapshot.as_ref().is_some_and(|it| it.in_folder.is_some()) {
+        urls.extend(policy::folder::page_of(&resolved.distribution, &resolved.stored_url.path));
     }
     if !urls.is_empty() {
         cx.request.resolved = resolved.with_other_urls(urls);

@@ -16,10 +16,12 @@ use policy::rules::challenge::{Challenge, Step};
 use serde_json::{Value, json};
 
 use super::access::restricted;
+use super::folders::reply;
 use super::guards::cookies;
 use super::servers::Server;
 
-const FILES: [&str; 3] = ["/staff/plan.html", "/staff/index.html", "/staff/plan.png"];
+const FILES: [&str; 4] =
+    ["/staff/plan.html", "/staff/index.html", "/staff/plan.png", "/staff/404.html"];
 const TEMPLATE: &str = r#"<esi:include src="/staff/plan.html" onerror="continue"/>"#;
 const MARK: &str = "secret-";
 const STRANGER: [u8; 4] = [203, 0, 113, 1];
@@ -45,6 +47,7 @@ const SPELLINGS: [(&str, bool); 9] = [
 fn every_url_has_the_guards_and_purges_of_its_file_in_a_folder() {
     let folder = Folder::new().unwrap();
     folder.write("/page.txt", TEMPLATE).unwrap();
+    folder.write("/_redirects", "/row /staff/plan 200\n/gone /staff/plan.html 404").unwrap();
     check_all(&Arc::new(Origin::new(Files::Folder(folder))));
 }
 
@@ -71,7 +74,13 @@ fn check_models(servers: [Server; 2]) {
 
 fn check_all(origin: &Arc<Origin>) {
     for urls in &other_urls() {
+        if urls.key == "domain_name" && !matches!(origin.files, Files::Folder(_)) {
+            continue;
+        }
         let working = working_urls(origin, urls);
+        let has_url =
+            |url: &&str| working.iter().any(|(it, _)| *it == url.replace("$directory", "/staff/"));
+        assert!(urls.key != "domain_name" || urls.fixture.urls.iter().all(has_url), "{working:?}");
         let has_no_index =
             matches!(origin.files, Files::Model(Server::S3)) && urls.key == "origins";
         assert_eq!(working.is_empty(), has_no_index, "{} at {}", urls.key, origin.name());
@@ -310,7 +319,7 @@ impl Origin {
             return self.respond(&percent::decode_text(query.split('&').next().unwrap()).unwrap());
         }
         let server = match &self.files {
-            Files::Folder(folder) => return reply(&folder.get(target).unwrap()),
+            Files::Folder(folder) => return reply(&folder.get(target, "").unwrap()),
             Files::Model(server) => *server,
         };
         let mut file = server.file(target);
@@ -326,12 +335,4 @@ impl Origin {
         };
         Reply::new(&format!("cache-control:public, max-age=60|content-type:{media_type}"), &content)
     }
-}
-
-/// A response in HTTP/1.1, with the headers that matter here.
-fn reply(response: &str) -> Reply {
-    let (head, body) = response.split_once("\r\n\r\n").unwrap();
-    let names = ["cache-control:", "content-type:", "location:"];
-    let headers = head.lines().filter(|line| names.iter().any(|name| line.starts_with(name)));
-    Reply::status(head[9..12].parse().unwrap(), &Vec::from_iter(headers).join("|"), body)
 }

@@ -169,6 +169,14 @@ fn nextjs_result_lives_four_hours_until_it_is_purged() {
 }
 
 #[test]
+fn nextjs_result_lives_four_hours_whatever_the_age_of_its_source() {
+    let lab = lab("cache-control:public, max-age=20000|age:19990", "one");
+    get(&lab, NEXTJS, "");
+    lab.wait(14_000);
+    assert!(is_hit(&get(&lab, NEXTJS, "")));
+}
+
+#[test]
 fn nextjs_result_keeps_the_limits_of_its_source() {
     let users = json!({ "a": "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=" });
     let guarded = json!({ "rules": [{ "basic_auth": { "users": users, "shared": true } }] });

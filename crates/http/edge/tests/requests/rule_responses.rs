@@ -129,6 +129,17 @@ fn allowed_preflight_is_answered_after_blocks_and_before_other_guards() {
 }
 
 #[test]
+fn rules_503_has_retry_after_unless_another_rule_sets_one() {
+    let later = json!({ "set": { "Retry-After": "3600" } });
+    let rules = json!([
+        { "when": { "path": "/later", "status": 503 }, "response_headers": later },
+        { "respond": { "status": 503 } },
+    ]);
+    let lab = site(json!({ "rules": rules }), json!({}));
+    assert_eq!(["/", "/later"].map(|it| lab.get("e1", it).header("retry-after")), ["120", "3600"]);
+}
+
+#[test]
 fn body_is_sent_at_the_limit_until_a_purge_stops_it() {
     let limit = json!({ "bytes_per_second": 2_000, "after_bytes": 1_000 });
     let keys =

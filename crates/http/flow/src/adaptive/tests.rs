@@ -26,7 +26,28 @@ struct Outcome {
     idle: f64,
 }
 
-fn run(seed: u64, nodes: usize, workers: usize, rate: f64, work: Work) -> Outcome {
+/// Whether the nodes report their load, each once in 100 ms.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Reports {
+    Arrive,
+    /// Each report and each response takes up to 250 ms, as among busy nodes.
+    Late,
+    Lost,
+}
+
+#[derive(Clone)]
+enum Message {
+    Report(Load),
+    Response(Option<Share>),
+}
+
+fn run(
+    seed: u64,
+    (nodes, reports): (usize, Reports),
+    workers: usize,
+    rate: f64,
+    work: Work,
+) -> Outcome {
     let mut state = seed;
     let mut random = || {
         state =
@@ -38,19 +59,40 @@ fn run(seed: u64, nodes: usize, workers: usize, rate: f64, work: Work) -> Outcom
     let mut free = BinaryHeap::from(vec![Reverse(0_u64); workers]);
     let mut responses = BTreeMap::<u64, Vec<(usize, Request, f64)>>::new();
     let mut outcome = Outcome::default();
+    let mut mesh = MeshLimit::default();
+    // By node: the message that is on its way, and the step at which it arrives.
+    let mut sent: Vec<Option<(u64, Message)>> = vec![None; nodes];
     for step in 0..(END / STEP) as u64 {
         let time = step as f64 * STEP;
         let now = Moment::at(Duration::from_secs_f64(time));
         for (node, request, seconds) in responses.remove(&step).unwrap_or_default() {
             match seconds < 20.0 {
                 true => limits[node].answered(now, request),
-                false => limits[node].forget(request),
+                false => limits[node].forget(now, request),
             }
         }
         if random() < rate * STEP * if time < ONSET { 0.05 * (seed % 2) as f64 } else { 1.0 } {
             queues[(random() * nodes as f64) as usize].push_back(time);
         }
         for (node, queue) in queues.iter_mut().enumerate() {
+            let mut arrival =
+                || step + if reports == Reports::Late { (random() * 50.0) as u64 } else { 0 };
+            if reports != Reports::Lost
+                && sent[node].is_none()
+                && (step + 3 * node as u64).is_multiple_of(20)
+                && let Some(load) = limits[node].take_load(now, queue.len() as u32)
+            {
+                sent[node] = Some((arrival(), Message::Report(load)));
+            }
+            while let Some((_, message)) = sent[node].take_if(|(at, _)| *at <= step) {
+                match message {
+                    Message::Report(load) => {
+                        let share = mesh.report(now, &format!("n{node}").parse().unwrap(), &load);
+                        sent[node] = Some((arrival(), Message::Response(share)));
+                    }
+                    Message::Response(share) => limits[node].set_share(now, share),
+                }
+            }
             while let Some(waited) = queue.front().map(|since| time - since) {
                 if waited > QUEUE_TIMEOUT {
                     outcome.refused += 1;
@@ -103,12 +145,19 @@ const SLOW: [(&str, Work); 10] = [
 #[test]
 fn overloaded_origin_stays_busy_with_a_short_queue() {
     for (name, workers, rate, work) in OVERLOADED {
-        for (nodes, peak, settled) in [(1, 7.0, 2.0), (3, 9.0, 6.0), (8, 22.0, 16.0)] {
+        for (nodes, peak, settled) in [
+            ((1, Reports::Lost), 7.0, 2.0),
+            ((3, Reports::Lost), 9.0, 6.0),
+            ((8, Reports::Lost), 22.0, 16.0),
+            ((3, Reports::Arrive), 7.0, 2.5),
+            ((8, Reports::Arrive), 7.0, 2.5),
+            ((6, Reports::Late), 14.0, 2.5),
+        ] {
             for seed in 0..6 {
                 let outcome = run(seed, nodes, workers, rate, work);
                 assert!(
                     outcome.peak < peak && outcome.settled < settled && outcome.idle < 0.05,
-                    "{name}, {nodes} nodes, seed {seed}: {outcome:?}"
+                    "{name}, {nodes:?}, seed {seed}: {outcome:?}"
                 );
             }
         }
@@ -118,10 +167,17 @@ fn overloaded_origin_stays_busy_with_a_short_queue() {
 #[test]
 fn origin_that_is_only_slow_loses_no_request() {
     for (name, work) in SLOW {
-        for (nodes, rate) in [(1, 200.0), (3, 200.0), (1, 20.0), (1, 4.0)] {
+        for (nodes, rate) in [
+            ((1, Reports::Lost), 200.0),
+            ((3, Reports::Lost), 200.0),
+            ((1, Reports::Lost), 20.0),
+            ((1, Reports::Lost), 4.0),
+            ((8, Reports::Arrive), 200.0),
+            ((3, Reports::Arrive), 20.0),
+        ] {
             for seed in 0..6 {
                 let refused = run(seed, nodes, UNLIMITED, rate, work).refused;
-                assert_eq!(refused, 0, "{name}, {nodes} nodes, {rate} a second, seed {seed}");
+                assert_eq!(refused, 0, "{name}, {nodes:?}, {rate} a second, seed {seed}");
             }
         }
     }

@@ -82,7 +82,34 @@ impl<S: Socket> Flusher<S> {
     }
 }
 
+impl<S: Socket> Batched<S> {
+    /// Waits until the batch has any room, and then lets `write` add all that it has.
+    pub(crate) fn poll_append<T>(
+        &self,
+        cx: &mut Context<'_>,
+        write: impl FnOnce(&mut Vec<u8>) -> T,
+    ) -> Poll<io::Result<T>> {
+        let mut shared = lock(&self.0);
+        shared.poll_room(cx).map_ok(|()| write(&mut shared.batch))
+    }
+}
+
 impl<S: Socket> Shared<S> {
+    fn poll_room(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if self.encrypted == BATCH_BYTES {
+            ready!(self.poll_flush_stream(cx))?;
+        }
+        if self.batch.len() >= BATCH_BYTES {
+            ready!(self.poll_drain(cx))?;
+        }
+        if self.batch.capacity() == 0 {
+            self.batch = SPARE.take();
+            self.batch.reserve_exact(2 * RECORD_BYTES);
+        }
+        self.is_flushed = false;
+        Poll::Ready(Ok(()))
+    }
+
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.is_flushed {
             ready!(self.poll_drain(cx))?;
@@ -175,17 +202,7 @@ impl<S: Socket> AsyncWrite for Batched<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let shared = &mut *lock(&self.0);
-        if shared.encrypted == BATCH_BYTES {
-            ready!(shared.poll_flush_stream(cx))?;
-        }
-        if shared.batch.len() == BATCH_BYTES {
-            ready!(shared.poll_drain(cx))?;
-        }
-        if shared.batch.capacity() == 0 {
-            shared.batch = SPARE.take();
-            shared.batch.reserve_exact(2 * RECORD_BYTES);
-        }
-        shared.is_flushed = false;
+        ready!(shared.poll_room(cx))?;
         let encrypted = shared.encrypt(slices)?;
         let before = shared.batch.len();
         let mut skip = encrypted;

@@ -12,9 +12,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use h2::SendStream;
 use http_core::body::Measured;
-use ports::{BodyError, Chunk};
+use ports::{Body, BodyError, Chunk};
 use serve::Delivery;
 
+use crate::http2::header_blocks::never_indexed;
 use crate::http2::outflow::Outflow;
 use crate::scheduler::Scheduled;
 use crate::uptake::Patience;
@@ -32,6 +33,36 @@ pub(crate) enum End {
     Stalled,
     /// A purge forbids to send the rest.
     Recalled,
+}
+
+/// The one piece of `body`, if it may go to h2 at once: it fits into the batch, and no other response
+/// waits. It then needs no scheduler.
+pub(crate) fn unscheduled_piece(body: &Body, outflow: &Outflow) -> Option<Bytes> {
+    let Body::Whole { chunks, bytes } = body else { return None };
+    let [piece] = &chunks[..] else { return None };
+    let fits = piece.len() as u64 == *bytes && piece.len() <= outflow.room();
+    (fits && !outflow.scheduler.has_ready()).then(|| piece.clone())
+}
+
+/// Sends such a `piece` if the viewer's windows have room for it.
+pub(crate) fn send_whole(
+    piece: Bytes,
+    stream: &mut SendStream<Bytes>,
+    delivery: &mut Delivery,
+    outflow: &Outflow,
+) -> Option<End> {
+    let bytes = piece.len();
+    stream.reserve_capacity(bytes);
+    if stream.capacity() < bytes {
+        return None;
+    }
+    delivery.sent(bytes as u64);
+    outflow.hand_over(bytes as u64);
+    if stream.send_data(piece, true).is_err() {
+        return Some(End::Left);
+    }
+    delivery.finish();
+    Some(End::Sent)
 }
 
 /// A body that is being sent.
@@ -115,7 +146,9 @@ impl Outbody {
                     self.held = (!data.is_empty()).then_some(data);
                     continue;
                 }
-                Some(Ok(Chunk::Trailers(trailers))) => stream.send_trailers(trailers),
+                Some(Ok(Chunk::Trailers(trailers))) => {
+                    stream.send_trailers(never_indexed(trailers))
+                }
                 Some(Err(error)) => return Poll::Ready(End::Broken(error)),
                 None => stream.send_data(Bytes::new(), true),
             };

@@ -116,6 +116,7 @@ impl<'a, S: Socket> Connection<'a, S> {
             // h2 does not wake itself for what it is told here, such as to close.
             self.alarm.ring();
             self.exchanges.shrink();
+            self.pulse.outflow.heads.shrink();
             match poll_fn(|cx| self.poll_event(cx)).await {
                 Event::Over(Ok(())) => return,
                 Event::Over(Err(error)) => {
@@ -219,13 +220,15 @@ impl<'a, S: Socket> Connection<'a, S> {
     }
 
     fn poll_accept(&mut self) -> Poll<Option<Result<Accepted, h2::Error>>> {
-        match self.streams.poll_accept(&mut self.alarm.context()) {
+        let mut accepted = self.streams.poll_accept(&mut self.alarm.context());
+        if accepted.is_pending() && self.has_fitted_window() {
             // Polls again, so that the new window is sent.
-            Poll::Pending if self.has_fitted_window() => {
-                self.streams.poll_accept(&mut self.alarm.context())
-            }
-            asked => asked,
+            accepted = self.streams.poll_accept(&mut self.alarm.context());
         }
+        if accepted.is_pending() {
+            self.pulse.outflow.heads.note_idle();
+        }
+        accepted
     }
 
     /// Adapts the receive window to the uploads, and returns whether it changed. A second change

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
-use http::{HeaderValue, Method, Request};
+use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use http_core::body::Measured;
 use model::limits::streams::RESET_DELAY;
 use model::test_switches::scaled;
@@ -18,7 +18,9 @@ use ports::Interim;
 use tokio::time::{Sleep, sleep};
 
 use crate::caller::Caller;
-use crate::http2::body::{End, Outbody};
+use crate::heads;
+use crate::http2::body::{End, Outbody, send_whole, unscheduled_piece};
+use crate::http2::header_blocks::Head;
 use crate::http2::inbound;
 use crate::http2::pulse::Pulse;
 use crate::interims::Interims;
@@ -80,8 +82,7 @@ impl Exchange {
                 Stage::Visiting(visit) => {
                     let answer = visit.poll_unpin(cx);
                     for (status, headers) in interims.take(cx.waker()) {
-                        // Only hints, so errors are ignored; one of the stream is noticed below.
-                        let _ = self.respond.send_informational(inbound::interim(status, headers));
+                        self.send_interim(status, headers, pulse);
                     }
                     match answer {
                         Poll::Ready(answer) => self.send_head(answer, caller, pulse),
@@ -103,30 +104,52 @@ impl Exchange {
         }
     }
 
+    /// Only hints, so errors are ignored; one of the stream is noticed by the caller.
+    fn send_interim(&mut self, status: StatusCode, mut headers: HeaderMap, pulse: &Pulse) {
+        let heads = &pulse.outflow.heads;
+        if heads.placeholder(status).is_some_and(|it| self.respond.send_informational(it).is_ok()) {
+            http_core::fields::disconnect(&mut headers);
+            let stream = self.respond.stream_id().as_u32();
+            heads.push(Head { stream, status, headers: headers.into() });
+        }
+    }
+
     fn send_head(
         &mut self,
         answer: serve::Response,
         caller: &Caller,
         pulse: &Pulse,
     ) -> Option<Stage> {
-        let (head, body, mut delivery) = inbound::response(&self.method, answer);
+        let serve::Response { status, headers, body, mut delivery } =
+            heads::settle(&self.method, answer);
+        let outflow = &pulse.outflow;
+        let piece = unscheduled_piece(&body, outflow);
         let body = Measured::new(body);
-        let scheduled = (!body.is_over()).then(|| {
-            let stream = self.respond.stream_id().as_u32().into();
-            pulse.outflow.scheduler.add(stream, self.priority.take(), head.headers())
-        });
-        match (self.respond.send_response(head, body.is_over()), scheduled) {
-            (Ok(_), None) => delivery.finish(),
-            (Ok(stream), Some(scheduled)) => {
-                let body = Outbody::new(body, delivery, scheduled, pulse.stall, &pulse.outflow);
-                return Some(Stage::Sending(body, stream));
-            }
-            (Err(error), _) => {
+        let Some(placeholder) = outflow.heads.placeholder(status) else {
+            tracing::debug!(viewer = %caller, "too many heads wait for the viewer");
+            self.respond.send_reset(Reason::ENHANCE_YOUR_CALM);
+            return None;
+        };
+        let mut stream = match self.respond.send_response(placeholder, body.is_over()) {
+            Ok(stream) => stream,
+            Err(error) => {
                 tracing::debug!(viewer = %caller, %error, "answer not begun");
                 self.respond.send_reset(Reason::INTERNAL_ERROR);
+                return None;
             }
+        };
+        let id = self.respond.stream_id().as_u32();
+        let mut next = None;
+        if body.is_over() {
+            delivery.finish();
+        } else if piece.and_then(|it| send_whole(it, &mut stream, &mut delivery, outflow)).is_none()
+        {
+            let scheduled = outflow.scheduler.add(id.into(), self.priority.take(), &headers);
+            let body = Outbody::new(body, delivery, scheduled, pulse.stall, outflow);
+            next = Some(Stage::Sending(body, stream));
         }
-        None
+        outflow.heads.push(Head { stream: id, status, headers });
+        next
     }
 
     fn end(&mut self, end: &End, caller: &Caller) -> Option<Stage> {

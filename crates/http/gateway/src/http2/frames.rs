@@ -1,5 +1,5 @@
 //! Follows the frames that a viewer sends, and replaces a `:path` that h2 would refuse by an alias.
-//! It also reads changes of priority, which h2 drops.
+//! It also reads changes of priority, which h2 drops, and resets.
 //!
 //! Only the first fields of a HEADERS frame are read, and all other bytes pass unchanged. What is
 //! malformed passes too: h2 judges it.
@@ -14,15 +14,17 @@ use model::limits::streams::CONTROL_FRAME_BYTES_MAX;
 
 use crate::http2::PREFACE;
 use crate::http2::aliases::Aliases;
+use crate::http2::hpack::put_string;
 use crate::huffman;
 use crate::priority::{Priority, Update};
 
 /// Bytes of a frame before its payload (RFC 9113 §4.1).
-const HEADER: usize = 9;
+pub(super) const HEADER: usize = 9;
 /// Bytes of the largest payload: we leave SETTINGS_MAX_FRAME_SIZE at its default.
-const PAYLOAD_MAX: usize = 16 * 1024;
-const HEADERS: u8 = 0x1;
+pub(super) const PAYLOAD_MAX: usize = 16 * 1024;
+pub(super) const HEADERS: u8 = 0x1;
 const PRIORITY_FRAME: u8 = 0x2;
+const RST_STREAM: u8 = 0x3;
 const PRIORITY_UPDATE: u8 = 0x10;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
@@ -43,14 +45,22 @@ pub(crate) struct Frames {
     path: BytesMut,
     /// The changes of priority since these were last taken, with their streams.
     pub(crate) updates: Vec<(u32, Update)>,
+    /// The streams that the viewer has reset since these were last taken.
+    pub(crate) resets: Vec<u32>,
 }
 
 impl Frames {
     /// Begins with the `first` bytes of a connection.
     pub(crate) fn new(first: BytesMut, aliases: &Aliases) -> Frames {
         let (ready, path) = (BytesMut::new(), BytesMut::new());
-        let mut frames =
-            Frames { skip: PREFACE.len(), held: first, ready, path, updates: Vec::new() };
+        let mut frames = Frames {
+            skip: PREFACE.len(),
+            held: first,
+            ready,
+            path,
+            updates: Vec::new(),
+            resets: Vec::new(),
+        };
         frames.release(aliases);
         frames
     }
@@ -99,6 +109,9 @@ impl Frames {
                 let Some(frame) = rest.get(..end) else { return at };
                 self.updates.extend(update(frame));
             }
+            if rest[3] == RST_STREAM {
+                self.resets.extend(stream_at(rest, HEADER - 4));
+            }
             self.skip = end;
         }
     }
@@ -127,8 +140,7 @@ impl Frames {
         let place = self.refused(frame)?;
         let alias = aliases.add(&self.path)?;
         let mut replaced = frame[..place.start].to_vec();
-        put_length(&mut replaced, alias.len());
-        replaced.extend_from_slice(alias.as_bytes());
+        put_string(&mut replaced, alias.as_bytes());
         replaced.extend_from_slice(&frame[place.end..]);
         let payload = replaced.len() - HEADER;
         replaced[..3].copy_from_slice(&u32::try_from(payload).ok()?.to_be_bytes()[1..]);
@@ -137,15 +149,18 @@ impl Frames {
 }
 
 /// The length of the frame that `input` begins with, once its header is there.
-fn frame_bytes(input: &[u8]) -> Option<usize> {
+pub(super) fn frame_bytes(input: &[u8]) -> Option<usize> {
     let [high, middle, low, ..] = *input.first_chunk::<HEADER>()?;
     Some(HEADER + u32::from_be_bytes([0, high, middle, low]) as usize)
 }
 
+pub(super) fn stream_at(frame: &[u8], at: usize) -> Option<u32> {
+    Some(u32::from_be_bytes(*frame.get(at..)?.first_chunk()?) & (u32::MAX >> 1))
+}
+
 /// What a PRIORITY_UPDATE says (RFC 9218 §7.1), or a PRIORITY with the exclusive flag of Chromium.
 fn update(frame: &[u8]) -> Option<(u32, Update)> {
-    let stream =
-        |at: usize| Some(u32::from_be_bytes(*frame.get(at..)?.first_chunk()?) & (u32::MAX >> 1));
+    let stream = |at: usize| stream_at(frame, at);
     match (frame[3], &frame[HEADER..]) {
         (PRIORITY_UPDATE, [_, _, _, _, field @ ..]) if stream(HEADER - 4)? == 0 => {
             Some((stream(HEADER)?, Update::Whole(Priority::parse(field))))
@@ -184,7 +199,7 @@ fn find_path(frame: &[u8]) -> Option<(usize, Range<usize>)> {
 }
 
 /// Reads an integer with a prefix of `bits` (RFC 7541 §5.1), as far as it can matter in one frame.
-fn integer(block: &[u8], at: &mut usize, bits: u32) -> Option<usize> {
+pub(super) fn integer(block: &[u8], at: &mut usize, bits: u32) -> Option<usize> {
     let mut next = || {
         *at += 1;
         block.get(*at - 1).map(|byte| usize::from(*byte))
@@ -210,17 +225,6 @@ fn string(block: &[u8], at: &mut usize) -> Option<Range<usize>> {
     let content = *at..*at + length;
     *at = content.end;
     (content.end <= block.len()).then_some(content)
-}
-
-/// Writes the length of a string without Huffman coding.
-fn put_length(out: &mut Vec<u8>, length: usize) {
-    out.push(length.min(0x7f) as u8);
-    let Some(mut rest) = length.checked_sub(0x7f) else { return };
-    while rest >= 0x80 {
-        out.push(rest as u8 | 0x80);
-        rest >>= 7;
-    }
-    out.push(rest as u8);
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Converts h2's requests into `serve`'s, and `serve`'s responses into h2's.
+//! Converts h2's requests into `serve`'s.
 //!
 //! h2 has already refused what RFC 9113 §8 calls malformed. This module also refuses requests that
 //! name two hosts, that a cache cannot serve, or that exceed our limits.
@@ -12,13 +12,12 @@ use h2::RecvStream;
 use h2::ext::Protocol;
 use http::header::{CONTENT_LENGTH, EXPECT, HOST};
 use http::request::Parts;
-use http::{HeaderMap, Method, StatusCode, Version};
+use http::{HeaderMap, Method, Version};
 use http_core::fields;
 use http_core::flaw::Flaw;
 use model::fields::{HeadSize, RequestHeaders};
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use ports::{Body, BodyError, BodyStream, Chunk, Interim};
-use serve::Delivery;
 use tokio::time;
 
 use crate::caller::Caller;
@@ -68,29 +67,6 @@ pub(crate) fn request(
         viewer: caller.viewer(),
         interim: Some(interim),
     })
-}
-
-/// Converts the response to a request with `method` into its head and the body to send.
-pub(crate) fn response(
-    method: &Method,
-    answer: serve::Response,
-) -> (http::Response<()>, Body, Delivery) {
-    let serve::Response { status, headers, body, delivery } = heads::settle(method, answer);
-    (head(status, headers.into_map()), body, delivery)
-}
-
-/// Converts an interim response (RFC 9110 §15.2). With fields about the connection, h2 would send
-/// nothing at all.
-pub(crate) fn interim(status: StatusCode, mut headers: HeaderMap) -> http::Response<()> {
-    http_core::fields::disconnect(&mut headers);
-    head(status, headers)
-}
-
-fn head(status: StatusCode, headers: HeaderMap) -> http::Response<()> {
-    let mut response = http::Response::new(());
-    *response.status_mut() = status;
-    *response.headers_mut() = headers;
-    response
 }
 
 /// Joins the cookies, and checks the size of the result.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use model::limits::streams::OUTFLOW_BYTES_MAX;
 
+use crate::http2::header_blocks::QueuedHeads;
 use crate::scheduler::Scheduler;
 use crate::uptake::Uptake;
 
@@ -23,6 +24,7 @@ const QUICK_BATCHES: u32 = 4;
 pub(crate) struct Outflow {
     /// Bytes that are left of the batch. Frame headers are not counted.
     room: AtomicU64,
+    pub(crate) heads: QueuedHeads,
     pub(crate) scheduler: Arc<Scheduler>,
     /// What the viewer reads.
     pub(crate) uptake: Arc<Uptake>,
@@ -37,7 +39,12 @@ pub(crate) struct BatchSize {
 
 impl Default for Outflow {
     fn default() -> Outflow {
-        Outflow { room: BATCH_BYTES_MIN.into(), scheduler: Arc::default(), uptake: Arc::default() }
+        Outflow {
+            room: BATCH_BYTES_MIN.into(),
+            heads: QueuedHeads::default(),
+            scheduler: Arc::default(),
+            uptake: Arc::default(),
+        }
     }
 }
 

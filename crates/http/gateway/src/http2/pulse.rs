@@ -5,10 +5,8 @@
 //! record their activity here at little cost, and the connection's task checks it regularly. A
 //! request that waits for us is never interrupted.
 
-use std::io;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::Poll;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -103,19 +101,10 @@ impl Pulse {
         }
     }
 
-    /// Records the result of a write to the socket.
-    pub(crate) fn note_write(&self, outcome: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
-        match outcome {
-            Poll::Pending => {
-                self.reading().due(self.stall);
-            }
-            Poll::Ready(Ok(bytes)) => {
-                self.reading().moved(bytes as u64, self.stall);
-                self.outflow.uptake.take(bytes as u64);
-            }
-            Poll::Ready(Err(_)) => {}
-        }
-        outcome
+    /// Records a write to the socket.
+    pub(crate) fn note_written(&self, bytes: u64) {
+        self.reading().moved(bytes, self.stall);
+        self.outflow.uptake.take(bytes);
     }
 
     /// Records whether the connection waits for its socket.

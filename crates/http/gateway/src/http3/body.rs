@@ -96,7 +96,7 @@ impl Outbody {
             fault: None,
             delivery,
             patience: Patience::new(&link.uptake, link.terms.limits.stall),
-            scheduled: link.scheduler.add(stream, priority, &headers),
+            scheduled: link.scheduler.add(stream, priority, &headers.into()),
             moved: 0,
         }
     }

@@ -1,11 +1,14 @@
 //! Which responses are downloads. Browsers give one the urgency of a page, so it would stop all
 //! other responses of its connection.
 
-use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::HeaderValue;
+use model::fields::Common;
+use serve::Headers;
 
+use super::CONTENT_TYPE;
 use crate::priority::{Priority, has_prefix};
 
+const CONTENT_DISPOSITION: Common = Common::named("content-disposition");
 /// After so many bytes, all but a page's code is one.
 pub(super) const BYTES_MIN: u64 = 4 * 1024 * 1024;
 /// The same for video: a player's next segment must not overtake it.
@@ -21,7 +24,7 @@ const SAVED: [&str; 5] = ["text/csv", "image/tiff", "video/x-", "video/vnd.", "v
 
 /// Whether a link has led to a `response` that is no page, if its request had that `priority`.
 #[inline]
-pub(super) fn is_clicked(priority: &HeaderValue, response: &HeaderMap) -> bool {
+pub(super) fn is_clicked(priority: &HeaderValue, response: &Headers) -> bool {
     priority.as_bytes() == NAVIGATION && is_file(response)
 }
 
@@ -36,8 +39,8 @@ pub(super) fn demoted(asked: Priority) -> Priority {
     Priority { urgency: asked.urgency.max(URGENCY), is_incremental: true }
 }
 
-fn is_file(response: &HeaderMap) -> bool {
-    let get = |name: HeaderName| response.get(name).map_or(&[][..], HeaderValue::as_bytes);
+fn is_file(response: &Headers) -> bool {
+    let get = |name: Common| response.value(name).unwrap_or_default();
     let content_type = get(CONTENT_TYPE);
     let mut parts = content_type.split(|byte| matches!(byte, b'/' | b'+'));
     let is_displayed = |part: &[u8]| DISPLAYED.iter().any(|it| has_prefix(part, it));

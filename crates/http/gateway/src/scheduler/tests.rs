@@ -18,9 +18,9 @@ fn order(responses: &[&'static str], pieces: u64, change: impl Fn(&Scheduler)) -
     let scheduler = Arc::<Scheduler>::default();
     let mut running = Vec::new();
     for (stream, said) in (0..).zip(responses) {
-        let name = if said.contains('/') { CONTENT_TYPE } else { PRIORITY.clone() };
+        let name = if said.contains('/') { http::header::CONTENT_TYPE } else { PRIORITY.clone() };
         let headers = HeaderMap::from_iter([(name, HeaderValue::from_static(said))]);
-        let mut response = scheduler.add(stream, scheduler.field_of(&headers), &headers);
+        let mut response = scheduler.add(stream, scheduler.field_of(&headers), &headers.into());
         let woken = Arc::<Woken>::default();
         assert!(
             response
@@ -82,7 +82,7 @@ async fn less_urgent_responses_share_a_quarter_after_ten_seconds() {
         let cx = Context::from_waker(Waker::noop());
         let mut responses = [(0, "u=5, i"), (1, "u=1"), (2, "u=7")].map(|(stream, field)| {
             let field = Some(HeaderValue::from_static(field));
-            let mut added = scheduler.add(stream, field, &HeaderMap::new());
+            let mut added = scheduler.add(stream, field, &HeaderMap::new().into());
             assert!(added.poll_turn(50_000, false, &cx).is_pending());
             added
         });
@@ -103,7 +103,7 @@ async fn less_urgent_responses_share_a_quarter_after_ten_seconds() {
 
 #[test]
 fn download_that_has_never_waited_is_demoted_too() {
-    let mut download = Arc::<Scheduler>::default().add(0, None, &HeaderMap::new());
+    let mut download = Arc::<Scheduler>::default().add(0, None, &HeaderMap::new().into());
     for (bytes, urgency) in [(download::BYTES_MIN, 3), (1, download::URGENCY)] {
         download.note_sent(bytes);
         assert_eq!(download.urgency(), urgency);
@@ -113,7 +113,7 @@ fn download_that_has_never_waited_is_demoted_too() {
 fn response(priority: &'static str, name: &'static str, value: &'static str) -> Scheduled {
     let line = (HeaderName::from_static(name), HeaderValue::from_static(value));
     let field = Some(HeaderValue::from_static(priority));
-    Arc::<Scheduler>::default().add(0, field, &HeaderMap::from_iter([line]))
+    Arc::<Scheduler>::default().add(0, field, &HeaderMap::from_iter([line]).into())
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn large_video_segment_stays_ahead_of_the_next_one() {
 fn early_updates_are_remembered_within_a_limit() {
     let scheduler = Arc::<Scheduler>::default();
     (0..1_000).for_each(|stream| scheduler.update(stream, Update::Whole(Priority::parse(b"u=1"))));
-    let urgency = |stream| scheduler.add(stream, None, &HeaderMap::new()).urgency();
+    let urgency = |stream| scheduler.add(stream, None, &HeaderMap::new().into()).urgency();
     assert_eq!([urgency(0), urgency(999)], [3, 1]);
 }
 
@@ -170,7 +170,7 @@ fn early_updates_are_remembered_within_a_limit() {
 fn one_short_message_overtakes_after_each_pause() {
     let scheduler = Arc::<Scheduler>::default();
     let cx = Context::from_waker(Waker::noop());
-    let [mut page, mut events] = [0, 1].map(|it| scheduler.add(it, None, &HeaderMap::new()));
+    let [mut page, mut events] = [0, 1].map(|it| scheduler.add(it, None, &HeaderMap::new().into()));
     assert!(page.poll_turn(50_000, false, &cx).is_pending());
     for _ in 0..2 {
         assert!(events.poll_turn(20, true, &cx).is_ready());
@@ -188,8 +188,12 @@ fn image_that_has_begun_ends_its_turn_before_one_that_was_raised() {
         let scheduler = Arc::<Scheduler>::default();
         let cx = Context::from_waker(Waker::noop());
         let add = |stream, kind, field| {
-            let headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static(kind))]);
-            let mut added = scheduler.add(stream, Some(HeaderValue::from_static(field)), &headers);
+            let headers = HeaderMap::from_iter([(
+                http::header::CONTENT_TYPE,
+                HeaderValue::from_static(kind),
+            )]);
+            let mut added =
+                scheduler.add(stream, Some(HeaderValue::from_static(field)), &headers.into());
             assert!(added.poll_turn(50_000, false, &cx).is_pending());
             added
         };

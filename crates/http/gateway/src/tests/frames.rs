@@ -400,3 +400,49 @@ async fn responses_end_in_the_order_of_their_priorities() {
     order.dedup();
     assert_eq!(order, [1, 7, 5, 9, 3]);
 }
+
+#[tokio::test]
+async fn repeated_field_is_one_byte_but_no_cookie() {
+    let door = open(Limits::default(), |_| async {
+        let lines = [("date", "now"), ("x-policy", "a long text"), ("set-cookie", "a=1")];
+        let line = |(name, value)| {
+            (http::HeaderName::from_static(name), http::HeaderValue::from_static(value))
+        };
+        Response::new(StatusCode::NO_CONTENT, HeaderMap::from_iter(lines.map(line)), Body::Empty)
+    });
+    let mut raw = Raw::open(&door).await;
+    raw.is_answered(1).await;
+    raw.send(&frame(Kind::Headers, END_STREAM | END_HEADERS, 3, GET)).await;
+    let head = raw.next_of(Kind::Headers).await.unwrap();
+    assert_eq!(head.payload, b"\x89\xbf\xbe\x0f\x28\x03a=1");
+}
+
+#[tokio::test]
+async fn cancelled_requests_of_a_stalled_viewer_leave_room_for_its_next_ones() {
+    let answered = Arc::new(tokio::sync::Semaphore::new(0));
+    let counted = Arc::clone(&answered);
+    let door = open(Limits::default(), move |_| {
+        counted.add_permits(1);
+        let line = (http::header::LINK, "x".repeat(15_000).try_into().unwrap());
+        std::future::ready(Response::new(StatusCode::OK, HeaderMap::from_iter([line]), Body::Empty))
+    });
+    let mut raw = Raw::open(&door).await;
+    let streams = |round: u32| (200 * round + 1..200 * (round + 1)).step_by(2);
+    for round in 0..6 {
+        let request = |stream| frame(Kind::Headers, END_STREAM | END_HEADERS, stream, GET);
+        raw.send(&Vec::from_iter(streams(round).flat_map(request))).await;
+        timeout(LONG, answered.acquire_many(100)).await.unwrap().unwrap().forget();
+        if round < 5 {
+            let reset = |stream| frame(Kind::Reset, 0, stream, &[0, 0, 0, CANCEL]);
+            raw.send(&Vec::from_iter(streams(round).flat_map(reset))).await;
+        }
+    }
+    let mut left = 100;
+    while left > 0 {
+        let seen = raw.next().await.unwrap();
+        if seen.stream > 1_000 {
+            assert!(seen.kind == Kind::Headers as u8 && seen.payload.len() > 15_000);
+            left -= 1;
+        }
+    }
+}

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use gateway::{CertificateFile, WatchedCertificate};
 use http_core::tls::provider;
+use model::redirect::{Accepts, Location, RedirectTarget};
 use model::{Host, Origin};
 use ports::{OriginError, OriginRequest, Origins};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
@@ -256,7 +257,7 @@ async fn a_connection_serves_one_host_and_the_next_one_resumes_its_session() {
 }
 
 #[tokio::test]
-async fn an_origin_that_asks_for_a_certificate_gets_the_latest_one() {
+async fn an_origin_that_asks_gets_the_latest_certificate_and_a_redirect_s_target_none() {
     let authority = Authority::new();
     let home = tempfile::tempdir().unwrap();
     let files = CertificateFile {
@@ -281,7 +282,7 @@ async fn an_origin_that_asks_for_a_certificate_gets_the_latest_one() {
     let mut settings = ServerConfig::builder_with_provider(Arc::new(provider()))
         .with_safe_default_protocol_versions()
         .unwrap()
-        .with_client_cert_verifier(verifier.build().unwrap())
+        .with_client_cert_verifier(verifier.allow_unauthenticated().build().unwrap())
         .with_single_cert(vec![chain], key)
         .unwrap();
     settings.send_tls13_tickets = 0;
@@ -291,7 +292,7 @@ async fn an_origin_that_asks_for_a_certificate_gets_the_latest_one() {
         let (acceptor, tell) = (acceptor.clone(), tell.clone());
         async move {
             let stream = acceptor.accept(stream).await.unwrap();
-            let shown = stream.get_ref().1.peer_certificates().unwrap()[0].clone().into_owned();
+            let shown = stream.get_ref().1.peer_certificates().map(|it| it[0].clone().into_owned());
             tell.send(shown).unwrap();
             answer(at, stream).await;
         }
@@ -307,10 +308,18 @@ async fn an_origin_that_asks_for_a_certificate_gets_the_latest_one() {
         ..stage.origin.clone()
     };
     ask(&outbound, &origin, "shop.example").await.unwrap();
-    assert_eq!(told.recv().await.unwrap(), first);
+    assert_eq!(told.recv().await.unwrap(), Some(first));
     let second = renew();
     ask(&outbound, &origin, "shop.example").await.unwrap();
-    assert_eq!(told.recv().await.unwrap(), second);
+    assert_eq!(told.recv().await.unwrap(), Some(second));
+
+    let location = Location::parse("https://shop.example/").unwrap();
+    let mut headers = model::RequestHeaders::default();
+    let target = RedirectTarget { location, accepts: Accepts::Any };
+    headers.metadata.redirect_target = Some(Arc::new(target));
+    let hop = OriginRequest { headers: headers.into(), ..request("shop.example") };
+    timeout(LONG, outbound.fetch(&origin, hop)).await.unwrap().unwrap();
+    assert_eq!(told.recv().await.unwrap(), None);
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ const NAMES: [(&str, &str); 7] = [
     ("h", "a height in pixels"),
     ("dpr", "a number from 0.1 to 10"),
     ("q", "a number from 0 to 100"),
-    ("fit", "clip, max, crop or min"),
+    ("fit", "clip, max, contain, crop, min or cover"),
     ("fm", "jpg, png or webp"),
     ("auto", "format or compress"),
 ];
@@ -134,7 +134,7 @@ impl Parameters {
                 set_once(&mut self.fit, Fit::Contain)
             }
             ("fit", "crop" | "min" | "cover") => set_once(&mut self.fit, Fit::Cover),
-            ("fit", "clamp" | "fill" | "fillmax" | "pad" | "scale" | "squeeze") => {
+            ("fit", "clamp" | "fill" | "fillmax" | "pad" | "scale" | "scale-up" | "squeeze") => {
                 set_once(&mut self.fit, Fit::Contain).and(self.replace(Substitute::Clip))
             }
             ("fit", "facearea" | "aspect-crop") => {

@@ -290,7 +290,7 @@ impl Check<'_> {
 }
 
 /// Whether `when` tells viewers apart.
-fn is_about_viewer(when: &Conditions) -> bool {
+pub(super) fn is_about_viewer(when: &Conditions) -> bool {
     !when.address.is_empty()
         || !when.address_set.is_empty()
         || !when.country.is_empty()

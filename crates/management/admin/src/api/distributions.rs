@@ -24,6 +24,7 @@ pub(super) fn routes() -> Routes {
         list_distributions,
         put_distributions,
         list_distribution_names,
+        get_domain,
         read_distribution,
         put_distribution,
         delete_distribution,
@@ -93,6 +94,31 @@ async fn list_distribution_names(
     Asked(query): Asked<NamesQuery>,
 ) -> Json<DistributionNames> {
     Json(session.distribution_names(query.limit))
+}
+
+struct Domain(model::Host);
+
+impl std::str::FromStr for Domain {
+    type Err = model::Invalid;
+
+    fn from_str(given: &str) -> Result<Domain, model::Invalid> {
+        model::Host::parse(given).map(Domain)
+    }
+}
+
+/// The site that has a domain
+#[utoipa::path(
+    get,
+    path = "/v1/domains/{name}",
+    tag = "distributions",
+    params(("name" = String, Path, description = "The domain")),
+    responses((status = 200, description = "Its site, if any", body = manage::view::DomainSite), ReadProblems)
+)]
+async fn get_domain(
+    session: Authorized,
+    Named(Domain(domain)): Named<Domain>,
+) -> Json<manage::view::DomainSite> {
+    Json(session.site_of(&domain))
 }
 
 /// Create or replace several sites at once

@@ -14,12 +14,15 @@ import { inspect } from "./views/inspect.js";
 import { mesh } from "./views/mesh.js";
 import { newSite } from "./views/new-site.js";
 import { node } from "./views/node.js";
+import { notifications } from "./views/notifications.js";
 import { overview } from "./views/overview.js";
 import { purge } from "./views/purge.js";
 import { rollouts } from "./views/rollouts.js";
 import { settings } from "./views/settings.js";
 import { signIn } from "./views/sign-in.js";
 import { site } from "./views/site.js";
+import { siteCache } from "./views/site-cache.js";
+import { siteHealth } from "./views/site-health.js";
 import { sites } from "./views/sites.js";
 import { tail } from "./views/tail.js";
 import { tokens } from "./views/tokens.js";
@@ -31,6 +34,8 @@ const ROUTES = [
   { path: "/mesh/:name", view: node, name: "Mesh", right: "read", meshWide: true },
   { path: "/sites", view: sites, name: "Sites", icon: "globe", right: "read" },
   { path: "/sites/:name", view: site, name: "Sites", right: "read" },
+  { path: "/sites/:name/cache", view: siteCache, name: "Sites", right: "read" },
+  { path: "/sites/:name/health", view: siteHealth, name: "Sites", right: "read" },
   { path: "/sites/:name/settings", view: settings, name: "Sites", right: "write" },
   { path: "/new-site", view: newSite, name: "Sites", right: "write" },
   { path: "/new-site/toml", view: edit, name: "Sites", right: "write" },
@@ -40,6 +45,15 @@ const ROUTES = [
   { path: "/purge", view: purge, name: "Purge", icon: "refresh", right: "purge" },
   { path: "/inspect", view: inspect, name: "Inspect", icon: "search", right: "read" },
   { path: "/tail", view: tail, name: "Live tail", icon: "list", right: "read" },
+  { path: "/requests", view: tail, name: "Past requests", icon: "archive", right: "read" },
+  {
+    path: "/notifications",
+    view: notifications,
+    name: "Notifications",
+    icon: "bell",
+    right: "write",
+    meshWide: true,
+  },
   { path: "/tokens", view: tokens, name: "Tokens", icon: "key", right: "admin" },
   { path: "/audit", view: audit, name: "Audit trail", icon: "clock", right: "admin" },
 ];

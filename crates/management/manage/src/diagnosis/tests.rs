@@ -1,6 +1,7 @@
 //! Which troubles are named, and which are not.
 
 use model::traffic::RefusalCause;
+use wire::site_errors::{Answered, AnsweredBy};
 
 use super::*;
 
@@ -28,13 +29,16 @@ fn slow(period: &mut Period) {
 /// What is wrong with three regions, of which one has these periods.
 fn found(eu: &[Period], us: &[Period], outages: &[Outage]) -> Vec<String> {
     let good = periods(0, |_| ());
+    let sites = [("shop".to_owned(), us.last().map(|it| it.counts).unwrap_or_default())];
     let regions = ["ap", "eu", "us"].map(|region| region.parse::<Region>().unwrap());
-    let figures = |at: usize, node, periods, outages| Figures {
+    let figures = |at: usize, node, periods, outages: &[Outage]| Figures {
         node,
         region: &regions[at],
         periods: Some(periods).filter(|periods: &&[Period]| !periods.is_empty()),
+        sites: &sites,
+        errors: &[],
         refusals: None,
-        outages,
+        outages: outages.to_vec(),
         functions: &[],
     };
     let nodes = [
@@ -43,9 +47,8 @@ fn found(eu: &[Period], us: &[Period], outages: &[Outage]) -> Vec<String> {
         figures(1, "edge-eu-2", &good, outages),
         figures(2, "edge-us-1", us, &[]),
     ];
-    let troubles = diagnose(&nodes, &Setup::default());
-    let since = |one: &Trouble| one.since().map_or(0, |since| since / 60);
-    troubles.iter().map(|one| format!("{one} since {}", since(one))).collect()
+    let problems = diagnose(&nodes, &Setup::default(), MINUTES * 60).problems;
+    problems.iter().map(|it| format!("{} since {}", it.what, it.since.unwrap_or(0) / 60)).collect()
 }
 
 #[test]
@@ -57,12 +60,14 @@ fn a_function_that_fails_is_named_once() {
         node: "edge",
         region: &region,
         periods: Some(&good),
+        sites: &[],
+        errors: &[],
         refusals: None,
-        outages: &[],
+        outages: Vec::new(),
         functions: std::slice::from_ref(one),
     });
     let expected = Trouble::Function { name: "rewrite".into(), since: 60 };
-    assert_eq!(diagnose(&nodes, &Setup::default()), std::slice::from_ref(&expected));
+    assert_eq!(diagnose(&nodes, &Setup::default(), 0).problems, [expected.view()]);
     assert_eq!(
         (expected.to_string().as_str(), expected.since()),
         ("the function rewrite fails", Some(60))
@@ -106,8 +111,6 @@ fn a_region_is_slow_that_takes_much_longer_than_it_did() {
 fn what_all_regions_have_in_common_is_said_once() {
     let slow = periods(4, slow);
     assert_eq!(found(&slow, &slow, &[]), ["responses are slow since 6"]);
-    let fails = periods(4, |period| period.counts.errors = 50);
-    assert_eq!(found(&fails, &fails, &[]), ["viewers get errors since 6"]);
 }
 
 #[test]
@@ -133,9 +136,22 @@ fn a_minute_that_has_just_begun_says_nothing_yet() {
 
 /// What is wrong with a single node that has just started.
 fn of_lone_node(refusals: &Refusals, outages: &[Outage], setup: &Setup) -> Vec<String> {
-    let (region, refusals) = (&"eu".parse().unwrap(), Some(refusals));
-    let node = Figures { node: "n", region, periods: Some(&[]), refusals, outages, functions: &[] };
-    diagnose(&[node], setup).iter().map(ToString::to_string).collect()
+    let region = "eu".parse().unwrap();
+    let node = Figures { refusals: Some(refusals), outages: outages.to_vec(), ..idle(&region) };
+    diagnose(&[node], setup, 0).problems.into_iter().map(|it| it.what).collect()
+}
+
+fn idle(region: &Region) -> Figures<'_> {
+    Figures {
+        node: "n",
+        region,
+        periods: Some(&[]),
+        sites: &[],
+        errors: &[],
+        refusals: None,
+        outages: Vec::new(),
+        functions: &[],
+    }
 }
 
 /// So many of the `requests` for `shop` were refused, while others had a million.
@@ -178,21 +194,89 @@ fn refusals_that_follow_from_another_trouble_are_not_named() {
 }
 
 #[test]
-fn long_lists_of_troubles_say_how_many_are_left_out() {
-    let said = |count: usize| {
-        let names = || (0..count).map(|at| format!("s{at}"));
-        let error = |name| CertificateError { name, is_ordered: true, error: "no proof".into() };
-        let setup = Setup {
-            slow_nodes: Vec::new(),
-            origins: Vec::new(),
-            certificates: names().map(error).collect(),
-            geo_restricted: names().collect(),
-            edges_without_countries: vec!["n".into()],
-        };
-        of_lone_node(&Refusals::default(), &[], &setup)
+fn no_problem_is_left_out_of_the_list() {
+    let names = || (0..NAMED_MAX + 1).map(|at| format!("s{at}"));
+    let error = |name| CertificateError { name, is_ordered: true, error: "no proof".into() };
+    let setup = Setup {
+        certificates: names().map(error).collect(),
+        geo_restricted: names().collect(),
+        edges_without_countries: vec!["n".into()],
+        ..Setup::default()
     };
-    let (all, cut) = (said(NAMED_MAX), said(NAMED_MAX + 1));
-    assert!(all[0].contains("s3, s4 have") && cut[0].contains("s4 and 1 more have"));
-    assert_eq!(all[NAMED_MAX..], ["the certificate order for s4 fails: no proof"]);
-    assert_eq!(cut[NAMED_MAX + 1..], ["and 1 more in `shoal get certificates`"]);
+    let all = of_lone_node(&Refusals::default(), &[], &setup);
+    assert!(all[0].contains("s4 and 1 more have"));
+    assert_eq!(all[NAMED_MAX + 1..], ["the certificate order for s5 fails: no proof"]);
+}
+
+/// What is said at `now` of a shop with a request a second, which failed for its first 100 s.
+fn of_shop(now: u64, failing_origins: &[&str], mut setup: Setup) -> Vec<String> {
+    let mut errors = SiteErrors::default();
+    for second in 0..now {
+        let status = if second < 100 { 502 } else { 200 };
+        errors.add(1_000 + second, Answered { status, path: "/cart", by: AnsweredBy::Origin });
+    }
+    let outage =
+        |id: &&str| Outage { distribution: "shop".into(), origin: (*id).into(), since: 1_000 };
+    let (region, errors) = ("eu".parse().unwrap(), [("shop".parse().unwrap(), errors)]);
+    let outages = failing_origins.iter().map(outage).collect();
+    let node = Figures { errors: &errors, outages, ..idle(&region) };
+    setup.sites.entry("shop".into()).or_default();
+    let problems = diagnose(&[node], &setup, 1_000 + now).problems.into_iter();
+    problems.map(|it| format!("{}: {}", it.id, it.detail.unwrap_or_default())).collect()
+}
+
+#[test]
+fn errors_are_a_problem_while_they_last() {
+    let said = [5, 60, 110].map(|now| of_shop(now, &[], Setup::default()).concat());
+    assert_eq!(
+        said,
+        ["", "errors/shop: 60 of 60 requests failed, most often with 502 at /cart", ""]
+    );
+}
+
+#[test]
+fn member_of_a_pool_explains_errors_only_if_all_fail() {
+    let site = SiteSetup { groups: vec![vec!["a".into(), "b".into()]], ..SiteSetup::default() };
+    let setup = Setup { sites: [("shop".into(), site)].into(), ..Setup::default() };
+    assert!(of_shop(60, &["a"], setup.clone())[1].starts_with("errors/shop: 60 of 60"));
+    let all = of_shop(60, &["a", "b"], setup);
+    assert!(all.len() == 2 && all[0].starts_with("origin/shop/a: 60 of 60"), "{all:?}");
+}
+
+#[test]
+fn rollback_stands_for_the_errors_of_its_candidate() {
+    let id = model::rollout::RolloutId(3);
+    let rollback = Rollback { id, site: "shop".into(), reason: "5xx".into(), at: 1_098 };
+    let setup = Setup { rollbacks: vec![rollback], ..Setup::default() };
+    assert_eq!(of_shop(101, &["web"], setup.clone()), ["rollback/shop/3: "]);
+    assert!(of_shop(500, &[], setup).is_empty());
+}
+
+#[test]
+fn outage_of_one_site_hides_no_slow_responses_of_another() {
+    let slow = periods(3, slow);
+    let sites = ["blog", "shop"].map(|name| (name.to_owned(), slow[9].counts));
+    let region = "eu".parse().unwrap();
+    let outages = vec![Outage { distribution: "shop".into(), origin: "web".into(), since: 0 }];
+    let node = Figures { periods: Some(&slow), sites: &sites, outages, ..idle(&region) };
+    let problems = diagnose(&[node], &Setup::default(), 600).problems;
+    assert_eq!(problems[1].detail.as_deref(), Some("Most are of blog"));
+}
+
+#[test]
+fn shared_function_explains_only_the_errors_that_it_has_caused() {
+    let sites =
+        [("acme", AnsweredBy::Origin), ("zoo", AnsweredBy::FailedFunction)].map(|(name, by)| {
+            let mut errors = SiteErrors::default();
+            (100..160).for_each(|now| errors.add(now, Answered { status: 503, path: "/", by }));
+            (name.parse::<DistributionName>().unwrap(), errors)
+        });
+    let site = SiteSetup { functions: vec!["fn".into()], ..SiteSetup::default() };
+    let setups = sites.iter().map(|(name, _)| (name.to_string(), site.clone()));
+    let region = "eu".parse().unwrap();
+    let node = Figures { errors: &sites, functions: &[("fn".into(), 100)], ..idle(&region) };
+    let problems =
+        diagnose(&[node], &Setup { sites: setups.collect(), ..Setup::default() }, 160).problems;
+    let named = problems.iter().map(|it| (it.id.as_str(), it.distribution.as_deref().unwrap()));
+    assert_eq!(Vec::from_iter(named), [("function/fn", "zoo"), ("errors/acme", "acme")]);
 }

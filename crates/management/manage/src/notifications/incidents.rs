@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use model::sort::{self, CollectTree};
 use wire::incidents::{Incident, Message, Phase};
+use wire::site_errors::WINDOW_SECONDS;
 
+use crate::diagnosis::Diagnosis;
 use crate::report::problems::QUORUM;
 use crate::view::Trouble;
 
@@ -17,12 +19,14 @@ const FLAP_SECONDS: u64 = 6 * 3_600;
 const FLAPS_MAX: usize = 4;
 /// `shoal top` judges this minute and the one before.
 const FIGURES_SECONDS: u64 = 120;
+/// The cause of a site's errors shows within this time.
+const CAUSE_SECONDS: u64 = 60;
 /// An ended incident is tried for so long.
 const RETRY_SECONDS: u64 = 24 * 3_600;
 /// Beyond these, the ones that ended first are forgotten.
 const INCIDENTS_MAX: usize = 500;
 const INCIDENTS_IN_MESSAGE: usize = 10;
-const WHAT_BYTES_MAX: usize = 500;
+const WHAT_BYTES_MAX: usize = 600;
 
 /// Incidents by their start and id. All that is known of one only grows, so copies can be merged in
 /// any order.
@@ -42,6 +46,10 @@ struct Sightings {
     count: u32,
     /// Whether a later round would have seen it.
     is_gone: bool,
+    /// Its site, if viewers may get errors because of it.
+    failing_site: Option<String>,
+    /// The id of the problem that has taken its place within [`CAUSE_SECONDS`].
+    cause: Option<String>,
 }
 
 impl Incidents {
@@ -88,7 +96,10 @@ impl Incidents {
         for incident in self.0.values() {
             let phase = match (incident.delivered.get(name), incident.ended) {
                 (Some(None), _) => Phase::Began,
-                (Some(Some(Phase::Began)), Some(_)) => Phase::Ended,
+                // A rollback is an event, and has no end to tell of.
+                (Some(Some(Phase::Began)), Some(_)) if !incident.id.starts_with("rollback/") => {
+                    Phase::Ended
+                }
                 _ => continue,
             };
             due.entry(&incident.id).or_insert((phase, incident));
@@ -118,24 +129,39 @@ impl Incidents {
 }
 
 impl Tracker {
-    /// Takes the `problems` of one round. `receivers` are to hear of all that have not ended.
-    /// One only ends after a round in which it `is_visible`, and missing.
+    /// Takes the problems of one round. `receivers` are to hear of all that have not ended.
+    /// One only ends in a round in which it `is_visible`, by its id and first sighting, and missing.
     pub(super) fn observe(
         &mut self,
-        problems: &[Trouble],
-        is_visible: impl Fn(&str) -> bool,
+        Diagnosis { problems, down, .. }: &Diagnosis,
+        is_visible: impl Fn(&str, u64) -> bool,
         receivers: &[&str],
         now: u64,
     ) {
-        for (_, seen) in self.sightings.iter_mut().filter(|(id, it)| !it.is_gone && is_visible(id))
+        for (_, seen) in
+            self.sightings.iter_mut().filter(|(id, it)| !it.is_gone && is_visible(id, it.first))
         {
             seen.is_gone = true;
             seen.last = seen.last.max(now.saturating_sub(QUIET_SECONDS));
         }
-        let new = || Sightings { first: now, last: now, count: 0, is_gone: false };
-        for Trouble { id, what, .. } in problems {
-            let is_explained = self.is_explained(id, problems, now);
+        let new = || Sightings {
+            first: now,
+            last: now,
+            count: 0,
+            is_gone: false,
+            failing_site: None,
+            cause: None,
+        };
+        for problem in problems {
+            let is_explained = self.is_explained(problem, problems, now);
+            let is_down = failing_site(problem).is_some_and(|site| down.contains(site));
+            let id = self.continued(problem, problems, is_down, now).unwrap_or(&problem.id);
+            let id = &id.clone();
             let seen = self.sightings.entry(id.clone()).or_insert_with(new);
+            seen.failing_site = failing_site(problem).cloned();
+            if *id != problem.id && now < seen.first + CAUSE_SECONDS {
+                seen.cause = Some(problem.id.clone());
+            }
             seen.last = now;
             seen.is_gone = false;
             seen.count = if is_explained { 0 } else { seen.count + 1 };
@@ -143,7 +169,9 @@ impl Tracker {
                 && self.incidents.open().count() < INCIDENTS_MAX
                 && !self.incidents.open().any(|it| it == id)
             {
-                let what = what[..what.floor_char_boundary(WHAT_BYTES_MAX)].to_owned();
+                let sentences = [&problem.what].into_iter().chain(&problem.detail);
+                let mut what = Vec::from_iter(sentences.map(String::as_str)).join(". ");
+                what.truncate(what.floor_char_boundary(WHAT_BYTES_MAX));
                 // Another sender may have ended an incident with the same start.
                 let began = if self.incidents.0.contains_key(&(seen.first, id.clone())) {
                     now
@@ -174,7 +202,8 @@ impl Tracker {
             }
         }
         let is_over = |id: &String, seen: &mut Sightings| {
-            (seen.is_gone || !self.incidents.open().any(|it| it == id))
+            (seen.is_gone && is_visible(id, seen.first)
+                || !self.incidents.open().any(|it| it == id))
                 && now.abs_diff(seen.last) >= self.incidents.quiet_seconds(id, now)
         };
         let over: BTreeMap<_, _> = self.sightings.extract_if(.., is_over).collect_tree();
@@ -183,21 +212,63 @@ impl Tracker {
         }
     }
 
+    /// The problem whose place `problem` has taken. One outage may show as the errors of a site, and
+    /// before or after that as their cause. But it is news if the origin stops answering long after the
+    /// errors have begun.
+    fn continued(
+        &self,
+        problem: &Trouble,
+        problems: &[Trouble],
+        is_down: bool,
+        now: u64,
+    ) -> Option<&String> {
+        let site = failing_site(problem).filter(|_| !self.sightings.contains_key(&problem.id))?;
+        let mut earlier = self.sightings.iter().filter(|(id, seen)| {
+            seen.failing_site.as_ref() == Some(site) && problems.iter().all(|it| it.id != **id)
+        });
+        let found = earlier.find(|(id, seen)| match id.starts_with("errors/") {
+            true => {
+                !is_down
+                    || now < seen.first + CAUSE_SECONDS
+                    || seen.cause.as_ref() == Some(&problem.id)
+            }
+            false => problem.kind() == "errors",
+        });
+        found.map(|(id, _)| id)
+    }
+
     /// The message about the quorum names the nodes that are down. And the figures have the effects of an
     /// origin's outage for a while after its end.
-    fn is_explained(&self, id: &str, problems: &[Trouble], now: u64) -> bool {
-        let origins =
-            id.strip_prefix("errors/").map_or("origin/".into(), |site| format!("origin/{site}/"));
-        let is_recent_outage = |it: &Incident| {
-            let last = it.ended.or(self.sightings.get(&it.id).map(|seen| seen.last));
-            it.id.starts_with(&origins) && last.is_none_or(|last| last + FIGURES_SECONDS > now)
+    fn is_explained(&self, problem: &Trouble, problems: &[Trouble], now: u64) -> bool {
+        let had_outage = |site: &String| {
+            let origins = format!("origin/{site}/");
+            self.incidents.0.values().filter(|it| it.id.starts_with(&origins)).any(|it| {
+                let last = it.ended.or(self.sightings.get(&it.id).map(|seen| seen.last));
+                last.is_none_or(|last| last + FIGURES_SECONDS > now)
+            })
         };
-        match id.split('/').next() {
-            Some("down") => problems.iter().any(|it| it.id == QUORUM),
-            Some("errors" | "slow") => self.incidents.0.values().any(is_recent_outage),
+        // As the window moves, a stray error can revive the run of an incident that has ended.
+        let is_of_ended = |site: &String| {
+            let of_site =
+                self.incidents.0.values().filter(|it| {
+                    it.id == problem.id || it.id.starts_with(&format!("origin/{site}/"))
+                });
+            of_site.filter_map(|it| it.ended).any(|ended| {
+                now < ended + WINDOW_SECONDS && problem.since.is_none_or(|since| since < ended)
+            })
+        };
+        match problem.kind() {
+            "errors" => problem.distribution.as_ref().is_some_and(is_of_ended),
+            "down" => problems.iter().any(|it| it.id == QUORUM),
+            "slow" => problem.distribution.as_ref().is_some_and(had_outage),
             _ => false,
         }
     }
+}
+
+fn failing_site(problem: &Trouble) -> Option<&String> {
+    let causes_errors = ["errors", "origin", "function", "refused"].contains(&problem.kind());
+    problem.distribution.as_ref().filter(|_| causes_errors)
 }
 
 #[cfg(test)]
@@ -215,11 +286,17 @@ mod tests {
     ) -> Vec<String> {
         let mut sent = Vec::new();
         for round in rounds {
-            let problems =
-                ids(round).split_whitespace().map(|id| Trouble::new(id.into(), String::new()));
+            let problems = ids(round).split_whitespace().map(|id| Trouble {
+                distribution: id.split('/').nth(1).map(str::to_owned),
+                ..Trouble::new(id.into(), String::new())
+            });
             tracker.observe(
-                &Vec::from_iter(problems),
-                |id| id != "origin/quiet/a" || round == 50,
+                &Diagnosis {
+                    problems: problems.collect(),
+                    down: ["shop".into()].into(),
+                    ..Diagnosis::default()
+                },
+                |id, _| id != "origin/quiet/a" || round == 50,
                 &["ops"],
                 round * 10,
             );
@@ -256,6 +333,26 @@ mod tests {
                 |round| if round % 12 < 6 { "a" } else { "" },
             );
         assert_eq!(sent, ["2 Began a", "8 Ended a", "14 Began a"]);
+    }
+
+    #[test]
+    fn errors_and_their_cause_are_one_incident_and_a_rollback_has_no_end() {
+        let ids = |round| match round {
+            0..5 | 20..30 => "errors/shop",
+            5..20 => "origin/shop/a rollback/blog/1",
+            _ => "",
+        };
+        assert_eq!(
+            run(&mut Tracker::default(), 0..99, true, ids),
+            ["2 Began errors/shop", "7 Began rollback/blog/1", "32 Ended errors/shop"]
+        );
+    }
+
+    #[test]
+    fn origin_that_fails_long_after_errors_began_is_news() {
+        let ids = |round| if round < 20 { "errors/shop" } else { "origin/shop/a" };
+        let sent = run(&mut Tracker::default(), 0..23, true, ids);
+        assert_eq!(sent, ["2 Began errors/shop", "22 Began origin/shop/a"]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use advice::{Advice, Change, Gain, Purge, Repetition, Report};
+use advice::{Advice, Change, Gain, Purge, Repetition, Report, Switch};
 use control::State;
 use futures_util::future::join;
 use model::evidence::{Evidence, Room};
@@ -45,6 +45,7 @@ impl Session {
         }
         advice.extend(session.advise_versioned_files().await);
         advice.extend(session.advise_images().await);
+        advice.extend(session.advise_distances().await);
         Ok(AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent })
     }
 
@@ -117,6 +118,21 @@ fn advised(state: &State, room: Room, advice: &Advice) -> Option<Advised> {
         version: present.map(|present| present.version),
         differences: differences.unwrap_or_default(),
         node_settings: cache_size::node_settings(room, &advice.change),
+    })
+}
+
+/// Advice to turn `switch` on, without its words.
+pub(super) fn of_switch(state: &State, switch: &Switch) -> Option<Advised> {
+    let name = switch.distribution();
+    let present = state.resource(&name.into())?;
+    let changed = switch.apply(&state.distribution(name)?.without_secrets())?;
+    Some(Advised {
+        distribution: Some(name.to_string()),
+        details: serde_json::to_value(switch).ok()?,
+        differences: difference::between(&present.document, &changed.clone().into()),
+        settings: Some(changed),
+        version: Some(present.version),
+        ..Advised::default()
     })
 }
 

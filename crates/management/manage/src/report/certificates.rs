@@ -80,6 +80,7 @@ fn outlook(state: &State, host: &Host, rate_limit: &RateLimit, date: u64) -> Cer
     let trouble = order.and_then(|order| order.trouble.as_ref());
     let is_idle = order.is_none_or(|order| order.claim.is_none());
     let is_missing = next::certificate(state, host).is_none();
+    let lacks_provider = next::needs_dns(host) && state.dns_provider_of(host).is_none();
     let reason = if acme.authority().is_none() {
         Some("no ACME directory is configured: add a table [acme] to site.toml".to_owned())
     } else if next::needs_dns(host) && !next::allows_dns(state, host) {
@@ -87,8 +88,8 @@ fn outlook(state: &State, host: &Host, rate_limit: &RateLimit, date: u64) -> Cer
     } else if trouble.is_none() && open_at > date {
         let domain = RateLimit::domain_of(host);
         Some(format!("waits for the rate limit of {domain}: acme.certificates_per_domain_per_week"))
-    } else if trouble.is_none() && is_missing && is_idle && next::needs_dns(host) {
-        Some("a wildcard needs an edge with a DNS hook: see https.dns_hook".to_owned())
+    } else if trouble.is_none() && is_missing && is_idle && lacks_provider {
+        Some("a wildcard needs a DNS provider, or an edge with a DNS hook: set `dns` or https.dns_hook".to_owned())
     } else {
         trouble.map(|trouble| trouble.reason.clone())
     };

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use advice::Switch;
 use control::State;
 use model::sort::CollectTree;
-use model::{Distribution, DistributionName, Images};
+use model::{Distribution, DistributionName};
 use wire::images::GetImages;
 
-use crate::difference;
+use crate::report::advice::of_switch;
 use crate::session::Session;
 use crate::view::{Advised, ImageReport, ImageSite, silent};
 
@@ -48,26 +49,15 @@ impl Session {
 
 fn advised(state: &State, counts: &ImageSite) -> Option<Advised> {
     let name: DistributionName = counts.distribution.parse().ok()?;
-    let present = state.resource(&(&name).into())?;
-    let changed = Distribution {
-        images: Images::Enabled(true),
-        ..state.distribution(&name)?.without_secrets()
-    };
     Some(Advised {
         gain: "smaller images".to_owned(),
-        hit_ratio_points: 0.0,
-        distribution: Some(name.to_string()),
         paths: "*.jpg, *.png".to_owned(),
         change: "send images as WebP, and resize them by `?w=`".to_owned(),
-        details: serde_json::json!({ "Images": { "distribution": name } }),
         reason: format!(
             "The origin has sent {} MB in JPEG and PNG files above 100 kB. It would no longer get \
              the parameters w, h, fit, q, dpr, fm and auto for them.",
             counts.convertible_bytes / 1_000_000
         ),
-        differences: difference::between(&present.document, &changed.clone().into()),
-        settings: Some(changed),
-        version: Some(present.version),
-        node_settings: None,
+        ..of_switch(state, &Switch::Images { distribution: name })?
     })
 }

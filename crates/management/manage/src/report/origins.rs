@@ -5,15 +5,11 @@ use std::collections::BTreeMap;
 use model::origin::ORIGIN_ID;
 use model::{CacheKey, NodeName, Region, Tier, Url};
 use wire::origins::{self, Fallback, GetFallbacks, GetOrigins, GetOverloads, Warm};
+use wire::tunnel::GetDetours;
 
 use crate::error::Error;
 use crate::session::Session;
 use crate::view::{OriginStatus, Origins, Trouble, WarmRequest, Warmed};
-
-/// Nodes with a fallback that are named among the troubles, once for each origin.
-const FALLBACKS_MAX: usize = 5;
-/// The same for overloaded origins.
-const OVERLOADS_MAX: usize = 10;
 
 impl Session {
     /// The origins of all distributions.
@@ -47,14 +43,14 @@ impl Session {
             *limit += u64::from(one.limit);
             *waiting += u64::from(one.waiting);
         }
-        let lines = sums.into_iter().take(OVERLOADS_MAX).map(|((site, id), (limit, waiting))| {
+        let lines = sums.into_iter().map(|((site, id), (limit, waiting))| {
             let key = format!("origin-overload/{site}/{id}");
             let id = if id == ORIGIN_ID { String::new() } else { format!("{id} ") };
             let what = format!(
                 "the origin {id}of {site} is overloaded: adaptive concurrency limits cache misses \
                  to {limit} at once, and {waiting} wait"
             );
-            Trouble::new(key, what)
+            Trouble::new(key, what).of_site(&site)
         });
         lines.collect()
     }
@@ -78,14 +74,28 @@ impl Session {
                     site.name, endpoint.domain_name, endpoint.port
                 );
                 let id = format!("origin-route/{node}/{}:{}", endpoint.domain_name, endpoint.port);
-                lines.insert((endpoint, node.clone()), Trouble::new(id, line));
+                lines.insert(
+                    (endpoint, node.clone()),
+                    Trouble::new(id, line).of_site(site.name.as_str()),
+                );
             }
         }
-        let more = lines.len().saturating_sub(FALLBACKS_MAX);
-        let more = (more > 0)
-            .then(|| format!("and {more} more cases of a node that cannot connect to an origin"));
-        let more = more.map(|what| Trouble::new("more/origin routes".into(), what));
-        lines.into_values().take(FALLBACKS_MAX).chain(more).collect()
+        lines.into_values().collect()
+    }
+
+    /// The paths between two nodes that are broken, where one needs the other to reach an origin.
+    pub(super) async fn detours(&self) -> Vec<Trouble> {
+        let responses = self.nodes.ask_all(&GetDetours).await.into_iter();
+        let all = responses.flat_map(|(from, detours)| {
+            detours.unwrap_or_default().into_iter().map(move |(to, through)| {
+                let what = format!(
+                    "node {from} cannot reach {to}, and goes through {through} to the origins \
+                     behind it: check the network and the firewalls between {from} and {to}"
+                );
+                Trouble::new(format!("path/{from}/{to}"), what)
+            })
+        });
+        all.filter(|_| !self.is_scoped()).collect()
     }
 
     /// Has an edge of the region request a URL.

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use model::limits::management::REQUEST_LOG_SECONDS_MAX;
 use model::sort::{self, CollectTree};
 use wire::history::{FindRequests, RECORDS_MAX, RequestRecord, Selection};
-use wire::traffic::GetEnded;
+use wire::query::QueryError;
+use wire::traffic::{GetEnded, GetEndedOfSites};
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
@@ -20,7 +21,18 @@ impl Session {
             // Or it could take the requests out of somebody else's watch.
             watch = self.log.state().secret().mark(&format!("watch {} {watch}", self.name()));
         }
-        let mut all = Requests::of(self.nodes.ask_all(&GetEnded { watch, wanted }).await);
+        let request = &GetEndedOfSites {
+            query: GetEnded { watch, wanted },
+            sites: session.token.distributions.clone().unwrap_or_default(),
+            is_scoped: self.is_scoped(),
+        };
+        let ask = |node| async move {
+            match self.nodes.ask(&node, request).await {
+                Err(QueryError::Unsupported) => self.nodes.ask(&node, &request.query).await,
+                response => response,
+            }
+        };
+        let mut all = Requests::of(self.nodes.for_each(ask).await);
         all.requests.retain(|request| {
             session.may_see(&request.url)
                 && address

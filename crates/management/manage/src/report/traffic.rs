@@ -4,27 +4,25 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::{join, join5};
-use model::sort::{self, CollectTree};
+use futures_util::FutureExt;
+use futures_util::future::join4;
+use model::sort;
 use model::traffic::{Rank, RuleCounts};
-use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
+use model::{DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
 use wire::query::QueryError;
 use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
-use wire::traffic::{GetFigures, GetHealth, GetHops, GetKeyErrors, GetRuleMatches, SendTraced};
+use wire::traffic::{GetFigures, GetHealth, GetHops, GetRuleMatches, SendTraced};
 
-use crate::diagnosis::{CertificateError, OriginDetail, Setup, SlowNode};
 use crate::error::{Error, check_range};
 use crate::session::Session;
-use crate::view::{
-    MarkKind, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery, Trouble,
-};
+use crate::view::{MarkKind, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery};
 
 /// The pauses before nodes are asked about a trace.
 const PAUSES_MS: [u64; 4] = [50, 100, 300, 1_000];
-/// Issuers that are named among the troubles.
-const KEY_ERRORS_MAX: usize = 5;
+/// The changes of the last hour that are listed.
+const CHANGES_MAX: usize = 100;
 const HOUR: Duration = Duration::from_secs(3_600);
 
 impl Session {
@@ -41,19 +39,15 @@ impl Session {
         by: Rank,
         distribution: Option<DistributionName>,
     ) -> Result<Traffic, Error> {
-        let (figures, health) = (GetFigures { minutes, by }, GetHealth { minutes });
-        let (mut figures, mut health, rules, fallbacks, (overloads, reported)) = join5(
-            self.nodes.ask_all(&figures),
-            self.nodes.ask_all(&health),
+        let (mut figures, health, rules, diagnosis) = join4(
+            self.nodes.ask_all(&GetFigures { minutes, by }),
+            self.nodes.ask_all(&GetHealth { minutes }),
             self.rules(minutes),
-            self.fallbacks(),
-            join(self.overloads(), self.reported_problems()),
+            self.diagnosis(Vec::new()).boxed(),
         )
         .await;
         if self.is_scoped() {
-            let state = self.state();
-            figures.values_mut().flatten().for_each(|it| self.restrict_figures(it, &state));
-            health.values_mut().flatten().for_each(|it| self.restrict_health(it));
+            figures.values_mut().flatten().for_each(|it| self.restrict_figures(it));
         }
         if let Some(distribution) = distribution {
             // A small site has no URL among the heaviest of all.
@@ -63,42 +57,25 @@ impl Session {
                 }
             }
         }
-        let lacking =
-            health.iter().filter(|(_, it)| it.as_ref().is_ok_and(|it| it.lacks_countries));
-        let mut setup = self.setup(lacking.map(|(name, _)| name.to_string()).collect());
-        if figures.values().flatten().any(|it| !it.outages.is_empty()) {
-            setup.origins = self.origin_details().await;
-        }
         let peers = self.members.peers();
         let figures = figures.into_iter().map(|(name, figures)| {
             let region = peers.iter().find(|peer| peer.name == name).map(|peer| &peer.region);
             (name, region.unwrap_or(&self.me.region).clone(), figures.ok())
         });
-        let health = health.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))).collect();
         let now = self.process.date();
-        let mut traffic = Traffic::of(figures.collect(), (&health, &setup), minutes, now);
-        traffic.rules = rules;
-        traffic.troubles.extend(fallbacks.into_iter().chain(reported));
-        let key_errors = self.key_errors().await;
-        traffic.troubles.splice(
-            0..0,
-            self.lost_quorum()
-                .into_iter()
-                .chain(self.log_faults())
-                .chain(key_errors)
-                .chain(overloads),
-        );
-        if self.is_scoped() {
-            let marks = self.marks(now.saturating_sub(HOUR).as_secs(), 1).into_iter();
-            let changes = marks
-                .filter(|it| it.kind == MarkKind::Change)
-                .map(|it| SettingChange { at: it.at, what: it.what });
-            return Ok(Traffic { changes: changes.collect(), ..traffic });
-        }
-        let (settings, changes_truncated) = self.log.settings(now.saturating_sub(HOUR));
-        let recent = settings.into_iter().filter(|setting| setting.at + HOUR > now);
-        let changes = recent.map(|it| SettingChange { at: it.at.as_secs(), what: it.what });
-        Ok(Traffic { changes: changes.collect(), changes_truncated, ..traffic })
+        let marks = self.marks(now.saturating_sub(HOUR).as_secs(), 1).into_iter();
+        let changes = marks.filter(|it| it.kind == MarkKind::Change);
+        let mut changes =
+            Vec::from_iter(changes.map(|it| SettingChange { at: it.at, what: it.what }));
+        let uncounted = health.into_values().flatten().map(|it| it.uncounted);
+        Ok(Traffic {
+            troubles: diagnosis.problems,
+            changes_truncated: changes.len() > CHANGES_MAX,
+            changes: changes.split_off(changes.len().saturating_sub(CHANGES_MAX)),
+            rules,
+            uncounted_requests: uncounted.filter(|_| !self.is_scoped()).sum(),
+            ..Traffic::of(figures.collect(), minutes, now)
+        })
     }
 
     /// Requests a URL at this edge or another, and asks all nodes what they did for it.
@@ -191,76 +168,5 @@ impl Session {
         let mut rules: Vec<_> = sums.into_values().collect();
         sort::by_key(&mut rules, |rule| Reverse(rule.matches));
         rules
-    }
-
-    /// The issuers whose keys edges cannot fetch. Only a mesh with such rules is asked.
-    async fn key_errors(&self) -> Vec<Trouble> {
-        let state = self.state();
-        let rules = state.distributions().flat_map(|site| site.rules.iter());
-        if !rules.filter_map(|rule| rule.jwt.as_ref()).any(|jwt| jwt.fetches_keys()) {
-            return Vec::new();
-        }
-        let all = self.nodes.ask_all(&GetKeyErrors).await.into_values().flatten().flatten();
-        let own = all.filter(|error| self.token.covers(&error.site));
-        let by_url: BTreeMap<_, _> = own.map(|it| ((it.site, it.url), it.cause)).collect_tree();
-        let trouble = |((site, url), cause)| Trouble {
-            id: format!("jwks/{site}/{url}"),
-            what: format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}"),
-            since: None,
-        };
-        by_url.into_iter().take(KEY_ERRORS_MAX).map(trouble).collect()
-    }
-
-    /// The live nodes that do not write their log.
-    fn log_faults(&self) -> Vec<Trouble> {
-        let live = self.process.facts().into_iter().filter(|(_, (_, is_alive))| *is_alive);
-        let trouble = |(name, (facts, _)): (NodeName, (wire::gossip::Facts, bool))| {
-            let what = format!("node {name} does not vote, since {}", facts.log_fault?);
-            Some(Trouble::new(format!("log/{name}"), what))
-        };
-        live.filter_map(trouble).collect()
-    }
-
-    /// What the log says about certificates and geo restrictions.
-    fn setup(&self, edges_without_countries: Vec<String>) -> Setup {
-        let state = self.state();
-        let certificates = self.certificates().into_iter();
-        let certificates = certificates.filter_map(|status| {
-            let is_ordered = status.origin == CertificateOrigin::Ordered.as_str();
-            Some(CertificateError { name: status.name, is_ordered, error: status.last_error? })
-        });
-        let restricted = state.distributions().filter(|one| one.needs_countries());
-        Setup {
-            certificates: certificates.collect(),
-            geo_restricted: restricted.map(|one| one.name.to_string()).collect(),
-            edges_without_countries,
-            origins: Vec::new(),
-            slow_nodes: self.slow_nodes(),
-        }
-    }
-
-    fn slow_nodes(&self) -> Vec<SlowNode> {
-        let mut live = self.process.facts();
-        live.retain(|_, (_, is_alive)| *is_alive);
-        let mut slow = BTreeMap::new();
-        for (reporter, (facts, _)) in &live {
-            for (name, reason) in facts.slow_peers.iter().filter(|(it, _)| live.contains_key(it)) {
-                let new =
-                    SlowNode { node: name.to_string(), reason: *reason, avoided_by: Vec::new() };
-                slow.entry(name).or_insert(new).avoided_by.push(reporter.to_string());
-            }
-        }
-        slow.into_values().collect()
-    }
-
-    async fn origin_details(&self) -> Vec<OriginDetail> {
-        let origins = self.origins().await.origins.into_iter();
-        let details = origins.map(|status| OriginDetail {
-            fault: status.avoided_by.into_iter().next().map(|node| node.reason),
-            distribution: status.distribution,
-            origin: status.origin,
-            server: status.server,
-        });
-        details.collect()
     }
 }

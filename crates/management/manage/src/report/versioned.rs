@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use advice::Switch;
 use control::State;
 use model::sort::CollectTree;
-use model::{Distribution, DistributionName, VersionedFiles};
+use model::{Distribution, DistributionName};
 use wire::versioned::GetVersioned;
 
-use crate::difference;
+use crate::report::advice::of_switch;
 use crate::session::Session;
 use crate::view::{Advised, VersionedReport, VersionedSite, silent};
 
@@ -49,24 +50,15 @@ impl Session {
 fn advised(state: &State, counts: &VersionedSite) -> Option<Advised> {
     let name: DistributionName = counts.distribution.parse().ok()?;
     let missing = Some(counts.missing_responses).filter(|count| *count >= MISSING_MIN)?;
-    let site = state.distribution(&name).filter(|site| !site.versioned_files.is_on())?;
-    let present = state.resource(&(&name).into())?;
-    let versioned_files = VersionedFiles::Hashed(true);
-    let changed = Distribution { versioned_files, ..site.without_secrets() };
+    state.distribution(&name).filter(|site| !site.versioned_files.is_on())?;
     Some(Advised {
         gain: format!("up to {missing} fewer missing files"),
-        hit_ratio_points: 0.0,
-        distribution: Some(name.to_string()),
         paths: "all".to_owned(),
         change: "keep versioned files, and after a deploy run `shoal purge --pages`".to_owned(),
-        details: serde_json::json!({ "VersionedFiles": { "distribution": name } }),
         reason: format!(
             "Viewers asked {missing} times for a script, style or font with a hash in its name that \
              the origin no longer had."
         ),
-        differences: difference::between(&present.document, &changed.clone().into()),
-        settings: Some(changed),
-        version: Some(present.version),
-        node_settings: None,
+        ..of_switch(state, &Switch::VersionedFiles { distribution: name })?
     })
 }

@@ -36,7 +36,7 @@ pub struct AdviceReport {
 }
 
 /// A change that is advised.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Advised {
     /// What it brings, in words.
     pub gain: String,

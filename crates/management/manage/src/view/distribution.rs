@@ -33,6 +33,14 @@ pub struct DistributionNames {
     pub total: usize,
 }
 
+/// The site that has a domain.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct DomainSite {
+    /// Its name; none if no site of the caller has the domain or a wildcard above it.
+    #[schema(value_type = Option<String>)]
+    pub site: Option<model::DistributionName>,
+}
+
 /// Sites to create or replace together.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -1,7 +1,7 @@
 //! Whether a site can work in this mesh, and on the network.
 
-use model::Distribution;
 use model::behavior::ViewerProtocolPolicy;
+use model::{Distribution, Origin};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -14,9 +14,27 @@ pub struct Capabilities {
     pub edges_without_https: Vec<String>,
     /// The live edges without a countries file.
     pub edges_without_countries: Vec<String>,
+    /// Those with one.
+    #[serde(default)]
+    pub edges_with_countries: Vec<String>,
     /// The names of all nodes and regions, which `via` may have.
     #[serde(default)]
     pub nodes_and_regions: Vec<String>,
+    /// The folders and sockets of each node.
+    #[serde(default)]
+    pub local_origins: Vec<NodeLocalOrigins>,
+}
+
+/// The sites for which a node has a folder or socket.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NodeLocalOrigins {
+    /// The node.
+    pub node: String,
+    /// Its region.
+    pub region: String,
+    /// Missing if the node does not answer, or is of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sites: Option<Vec<String>>,
 }
 
 /// The domains and the origin of a site that may not exist yet.
@@ -67,7 +85,18 @@ impl Capabilities {
     pub fn matter_to(site: &Distribution) -> bool {
         needs_https(site)
             || site.needs_countries()
-            || site.origins.iter().any(|it| !it.via.is_empty())
+            || site.origins.iter().any(|it| !it.via.is_empty() || it.local().is_some())
+    }
+
+    /// Names the edges that lack a countries file, if others have one.
+    pub fn countries_warning(&self) -> Option<String> {
+        let with = self.edges_with_countries.first()?;
+        let without = self.edges_without_countries.join(", ");
+        (!without.is_empty()).then(|| {
+            format!(
+                "viewers have no country on {without}: set http.countries_file there, as on {with}"
+            )
+        })
     }
 
     /// What `site` needs, and the mesh lacks.
@@ -102,7 +131,31 @@ impl Capabilities {
                 ));
             }
         }
+        found.extend(site.origins.iter().filter_map(|origin| self.missing_folder(origin)));
         found.iter().map(|warning| format!("{}: {warning}", site.name)).collect()
+    }
+
+    /// The warning if `origin` is a folder that none of its nodes has.
+    fn missing_folder(&self, origin: &Origin) -> Option<String> {
+        let name = origin.local()?;
+        let is_named = |it: &&NodeLocalOrigins| {
+            origin.via.is_empty()
+                || origin
+                    .via
+                    .iter()
+                    .any(|via| [&it.node, &it.region].iter().any(|it| *it == via.as_str()))
+        };
+        let nodes = Vec::from_iter(self.local_origins.iter().filter(is_named));
+        let lacks = |it: &&NodeLocalOrigins| {
+            it.sites.as_ref().is_some_and(|all| all.iter().all(|it| it != name))
+        };
+        let first = nodes.first().filter(|_| nodes.iter().all(lacks))?;
+        Some(format!(
+            "no node{} has a folder or socket for it, so viewers get 502: run `shoal folder {name} \
+             PATH` on {}",
+            if origin.via.is_empty() { "" } else { " in its via" },
+            first.node
+        ))
     }
 }
 

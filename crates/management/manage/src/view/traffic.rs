@@ -9,9 +9,7 @@ use model::{DistributionName, NodeName, Region, sort};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use wire::query::QueryError;
-use wire::traffic::{Ended, Figures, Health, ID_MARK, RULES_MARK};
-
-use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
+use wire::traffic::{Ended, Figures, ID_MARK, RULES_MARK};
 
 /// URLs that are listed.
 const URLS_MAX: usize = 50;
@@ -41,9 +39,9 @@ fn five() -> u32 {
 /// The requests of all viewers. An answer that lacks nodes names them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Traffic {
-    /// What is wrong, the likeliest cause first.
+    /// What is wrong now, whatever the time window, the likeliest cause first.
     pub troubles: Vec<Trouble>,
-    /// Settings that were changed in the last hour, oldest first, as far as this node knows.
+    /// The last 100 changes of the last hour, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<SettingChange>,
     /// Whether earlier changes of that hour may be missing.
@@ -77,7 +75,7 @@ pub struct Traffic {
 }
 
 /// Something that is wrong.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Trouble {
     /// Stays the same for as long as it lasts.
     #[serde(default)]
@@ -89,6 +87,13 @@ pub struct Trouble {
     /// Since when, in seconds since 1970, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<u64>,
+    /// The site, if it is the problem of one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub distribution: Option<String>,
+    /// What viewers get, and what was last changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(examples("20 of 120 requests failed, most often with 500 at /cart"))]
+    pub detail: Option<String>,
 }
 
 /// A change of settings.
@@ -97,7 +102,7 @@ pub struct SettingChange {
     /// When it was ordered, in seconds since 1970.
     pub at: u64,
     /// What was changed.
-    #[schema(examples("site shop", "function rewrite", "edge-1 drained"))]
+    #[schema(examples("site shop: version 4", "drain node edge-1"))]
     pub what: String,
 }
 
@@ -226,7 +231,6 @@ impl Traffic {
     /// What the nodes said: `None` for those that did not answer.
     pub(crate) fn of(
         told: Vec<(NodeName, Region, Option<Figures>)>,
-        (health, setup): (&BTreeMap<NodeName, Health>, &Setup),
         minutes: u32,
         now: Duration,
     ) -> Traffic {
@@ -259,12 +263,7 @@ impl Traffic {
             }
         }
         let period = |(began, counts)| Volume { began: Some(began), ..Volume::of("", &counts) };
-        let mut troubles = troubles(&told, health, setup);
-        troubles.extend(errors_beside_outages(&troubles, &distributions));
         Traffic {
-            troubles,
-            changes: Vec::new(),
-            changes_truncated: false,
             periods: periods.into_iter().map(period).collect(),
             mesh: volumes(all).pop().unwrap_or_default(),
             regions: volumes(regions),
@@ -273,30 +272,14 @@ impl Traffic {
             totals,
             urls_truncated: urls.len() > URLS_MAX,
             urls: heaviest(urls),
-            rules: Vec::new(),
-            uncounted_requests: health.values().map(|node| node.uncounted).sum(),
             silent,
+            ..Traffic::default()
         }
     }
 }
 
 /// Counts by name.
 type Sums = BTreeMap<String, Counts>;
-
-/// A failing origin explains only the errors of its own site.
-fn errors_beside_outages(troubles: &[Trouble], sites: &Sums) -> Vec<Trouble> {
-    let has = |start: &str| troubles.iter().any(|it| it.id.starts_with(start));
-    let failing = sites.iter().filter(|(name, counts)| {
-        crate::diagnosis::is_many(counts.errors, counts)
-            && has("origin/")
-            && !has(&format!("origin/{name}/"))
-    });
-    failing
-        .map(|(name, _)| {
-            Trouble::new(format!("errors/{name}"), format!("viewers of {name} get errors"))
-        })
-        .collect()
-}
 
 fn volumes(sums: Sums) -> Vec<Volume> {
     sums.iter().map(|(name, counts)| Volume::of(name, counts)).collect()
@@ -309,34 +292,18 @@ fn heaviest(urls: BTreeMap<String, u64>) -> Vec<HeavyUrl> {
     urls
 }
 
-fn troubles(
-    told: &[(NodeName, Region, Option<Figures>)],
-    health: &BTreeMap<NodeName, Health>,
-    setup: &Setup,
-) -> Vec<Trouble> {
-    let outages: Vec<Vec<Outage>> = told.iter().map(|(.., figures)| outages(figures)).collect();
-    let nodes = told.iter().zip(&outages).map(|((name, region, figures), outages)| {
-        let periods = figures.as_ref().map(|figures| &figures.periods[..]);
-        let refusals = health.get(name).map(|health| &health.refusals);
-        let functions = figures.as_ref().map_or(&[][..], |figures| &figures.functions);
-        Node { node: name.as_str(), region, periods, refusals, outages, functions }
-    });
-    let say = |trouble: diagnosis::Trouble| Trouble {
-        id: trouble.id(),
-        what: trouble.to_string(),
-        since: trouble.since(),
-    };
-    diagnose(&nodes.collect::<Vec<_>>(), setup).into_iter().map(say).collect()
-}
-
-fn outages(figures: &Option<Figures>) -> Vec<Outage> {
-    let all = figures.iter().flat_map(|figures| figures.outages.iter().cloned());
-    all.map(|(distribution, origin, since)| Outage { distribution, origin, since }).collect()
-}
-
 impl Trouble {
     pub(crate) fn new(id: String, what: String) -> Trouble {
-        Trouble { id, what, since: None }
+        Trouble { id, what, ..Trouble::default() }
+    }
+
+    pub(crate) fn of_site(self, name: &str) -> Trouble {
+        Trouble { distribution: Some(name.to_owned()), ..self }
+    }
+
+    /// The first part of its id.
+    pub(crate) fn kind(&self) -> &str {
+        self.id.split('/').next().unwrap_or_default()
     }
 }
 

@@ -12,6 +12,9 @@ const FORMAT: u32 = 1;
 /// Left to the Raft log, which is on the same volume.
 const FREE_BYTES_MIN: u64 = 64 << 20;
 const PAGE_BYTES: u64 = 8_192;
+/// Rows that one transaction deletes or shortens. All pages that it touches pass through the WAL, and
+/// these are a few MiB.
+const BATCH_ROWS: usize = 250;
 /// A power cut may lose the last transactions, but damages nothing. Deleted rows are overwritten.
 const SETTINGS: &str =
     "PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
@@ -63,37 +66,49 @@ impl Database {
         result.map_err(|error| self.fail(error))
     }
 
-    /// Adds rows, and then calls `evict`, which returns the number of deleted ones, until all fit.
-    pub(super) fn grow(
+    /// Adds rows, and then deletes those that `evicted` selects, until all fit.
+    pub(super) fn grow<K>(
         &mut self,
         add: impl FnOnce(&Connection) -> rusqlite::Result<()>,
-        evict: fn(&Connection) -> rusqlite::Result<usize>,
+        evicted: impl Fn(&Connection) -> rusqlite::Result<Vec<K>>,
+        delete: fn(&Connection, &K) -> rusqlite::Result<usize>,
     ) -> Result<(), HistoryError> {
         let volume = self.path.ancestors().find_map(|path| rustix::fs::statvfs(path).ok());
         if volume.is_some_and(|it| it.f_blocks > 0 && it.f_bavail * it.f_frsize < FREE_BYTES_MIN) {
             return Err(HistoryError::Full(self.path.clone()));
         }
+        self.transact(add)?;
         let pages_max = self.bytes_max / PAGE_BYTES;
-        self.transact(|db| {
-            add(db)?;
-            while u64::from(pragma(db, "page_count")? - pragma(db, "freelist_count")?) > pages_max
-                && evict(db)? > 0
-            {}
-            Ok(())
-        })
+        let beyond_limit = |db: &Connection| match u64::from(pragma(db, "page_count")?) > pages_max
+        {
+            true => evicted(db),
+            false => Ok(Vec::new()),
+        };
+        // The rows are added, so the caller must not try them again. The next flush reports what lasts.
+        while self.in_batches(beyond_limit, delete).is_ok_and(|deleted| deleted > 0) {}
+        Ok(())
     }
 
-    /// Deletes rows, also from the WAL. Fails as long as a damaged file is there.
-    pub(super) fn maintain(
+    /// Calls `change` for the rows that `select` returns, in small transactions, between which SQLite
+    /// reuses the WAL. Nothing of them stays there. Returns their number.
+    pub(super) fn in_batches<K>(
         &mut self,
-        expire: impl FnOnce(&Connection) -> rusqlite::Result<usize>,
-    ) -> Result<(), HistoryError> {
-        if self.transact(expire)? > 0
-            && let Some(db) = &self.connection
-        {
+        select: impl FnOnce(&Connection) -> rusqlite::Result<Vec<K>>,
+        change: fn(&Connection, &K) -> rusqlite::Result<usize>,
+    ) -> Result<usize, HistoryError> {
+        let keys = self.transact(select)?;
+        for batch in keys.chunks(BATCH_ROWS) {
+            self.transact(|db| batch.iter().try_for_each(|key| change(db, key).map(drop)))?;
+        }
+        if let Some(db) = self.connection.as_ref().filter(|_| !keys.is_empty()) {
             // If it fails, the next write does too.
             let _ = db.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)");
         }
+        Ok(keys.len())
+    }
+
+    /// Fails as long as a damaged file is there.
+    pub(super) fn check(&self) -> Result<(), HistoryError> {
         if self.damaged().exists() { Err(HistoryError::Damaged(self.damaged())) } else { Ok(()) }
     }
 

@@ -3,24 +3,22 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use model::traffic::SLOW;
 use model::{DistributionName, Party};
 use ports::account::BrokenBy;
 use ports::{Account, Countries};
 use wire::history::{DAY, Dimension, RequestRecord, Totals};
-use wire::timeline::latency_bucket;
 use wire::traffic::Ended;
 
 use super::agents;
 use super::ranking::Ranking;
+use crate::sums::{SAMPLING, SampledRequest, Sums, is_drawn, is_recorded, wants_record};
 use crate::traffic::watches;
 
 /// Minutes of sites that wait for a disk: 20 MB.
 const MINUTES_MAX: usize = 50_000;
-/// The first requests of a site after each write are all ranked, and so are its first errors.
+/// The first requests of a site after each write are all ranked, and so are its first errors. Of the
+/// others, one in [`SAMPLING`] is.
 const UNSAMPLED: u64 = 100;
-/// Of the others, one in so many is.
-const SAMPLING: u64 = 32;
 const VALUES_KEPT: usize = 100;
 const VALUE_BYTES_MAX: usize = 120;
 const URL_BYTES_MAX: usize = 300;
@@ -53,15 +51,6 @@ pub(super) struct Day {
     recorded: HashMap<u16, (usize, BTreeMap<Option<Party>, usize>)>,
 }
 
-/// Whether a request belongs into the request log.
-pub fn is_recorded(account: &Account) -> bool {
-    let is_notable = account.status.as_u16() >= 400
-        || account.time_to_head > SLOW
-        || account.broken_by == Some(BrokenBy::Origin)
-        || account.rules.as_ref().is_some_and(|rules| rules.refusing().is_some());
-    is_notable && account.viewer.is_some()
-}
-
 pub(super) fn add_to(minutes: &mut Minutes, key: Key, totals: Totals) {
     if minutes.len() < MINUTES_MAX || minutes.contains_key(&key) {
         minutes.entry(key).or_default().add(totals);
@@ -69,36 +58,48 @@ pub(super) fn add_to(minutes: &mut Minutes, key: Key, totals: Totals) {
 }
 
 impl Pending {
-    pub(super) fn add(&mut self, accounts: &[(Box<Account>, Duration)], countries: &dyn Countries) {
-        let runs = accounts.chunk_by(|(one, ended), (other, later)| {
-            one.distribution == other.distribution && ended.as_secs() / 60 == later.as_secs() / 60
-        });
-        for run in runs.filter(|run| run.iter().any(|(account, _)| account.viewer.is_some())) {
-            let (first, ended) = &run[0];
-            if self.minutes.len() >= MINUTES_MAX {
-                return;
+    pub(super) fn add(&mut self, sums: &Sums, countries: &dyn Countries) {
+        if self.minutes.len() >= MINUTES_MAX {
+            return;
+        }
+        for site in sums.sites.iter().filter(|site| site.counts.requests > 0) {
+            self.count(site.name.as_ref(), sums.ended, site.totals);
+        }
+        for run in
+            sums.sample.chunk_by(|one, next| one.account.distribution == next.account.distribution)
+        {
+            self.add_sample(run, sums.ended, countries);
+        }
+    }
+
+    /// Ranks and records some `requests` of one site.
+    fn add_sample(
+        &mut self,
+        requests: &[SampledRequest],
+        now: Duration,
+        countries: &dyn Countries,
+    ) {
+        let mut requests = requests.iter().filter(|it| it.account.viewer.is_some()).peekable();
+        let Some(site) = requests.peek().map(|it| it.account.distribution.as_ref()) else { return };
+        let day = self.days.entry(key(site, now, DAY)).or_default();
+        let mut unrecorded = 0;
+        for SampledRequest { account, ended, weight } in requests {
+            let is_recorded = is_recorded(account);
+            // The sample has all requests for the log, whether they were drawn or not.
+            let stands_for_itself = is_recorded || *weight == 1;
+            let weight = if stands_for_itself { day.sample(is_recorded) } else { Some(*weight) };
+            if let Some(weight @ 1..) = weight {
+                day.rank(account, weight, countries);
             }
-            let totals =
-                self.minutes.entry(key(first.distribution.as_ref(), *ended, 60)).or_default();
-            let day = self.days.entry(key(first.distribution.as_ref(), *ended, DAY)).or_default();
-            for (account, ended) in run.iter().filter(|(account, _)| account.viewer.is_some()) {
-                count(totals, account);
-                let is_recorded = is_recorded(account);
-                if let Some(weight) = day.sample(is_recorded) {
-                    day.rank(account, weight, countries);
-                }
-                if is_recorded
-                    && account
-                        .target
-                        .as_ref()
-                        .is_none_or(|it| it.distribution.request_log_seconds != Some(0))
-                {
-                    match day.admit(account, self.records.len()) {
-                        true => self.records.push(record(account, *ended)),
-                        false => totals.unrecorded += 1,
-                    }
+            if is_recorded && wants_record(account) {
+                match day.admit(account, self.records.len()) {
+                    true => self.records.push(record(account, *ended)),
+                    false => unrecorded += 1,
                 }
             }
+        }
+        if unrecorded > 0 {
+            self.count(site, now, Totals { unrecorded, ..Totals::default() });
         }
     }
 
@@ -112,9 +113,7 @@ impl Day {
     fn sample(&mut self, is_recorded: bool) -> Option<u64> {
         let seen = &mut self.seen[usize::from(is_recorded)];
         *seen += 1;
-        // Steps of the golden ratio are spread evenly, and follow no period of the traffic.
-        let is_drawn = seen.wrapping_mul(0x9e37_79b9_7f4a_7c15) <= u64::MAX / SAMPLING;
-        if *seen <= UNSAMPLED { Some(1) } else { is_drawn.then_some(SAMPLING) }
+        if *seen <= UNSAMPLED { Some(1) } else { is_drawn(*seen).then_some(SAMPLING) }
     }
 
     fn rank(&mut self, account: &Account, weight: u64, countries: &dyn Countries) {
@@ -159,15 +158,6 @@ impl Day {
 
 fn key(site: Option<&DistributionName>, time: Duration, seconds: u32) -> Key {
     (time.as_secs() - time.as_secs() % u64::from(seconds), site.cloned())
-}
-
-fn count(totals: &mut Totals, account: &Account) {
-    let class = usize::from(account.status.as_u16() / 100).clamp(1, totals.statuses.len());
-    totals.outcomes[account.outcome() as usize] += 1;
-    totals.statuses[class - 1] += 1;
-    totals.latency[latency_bucket(account.time_to_head)] += 1;
-    totals.latency_micros += account.time_to_head.as_micros() as u64;
-    totals.bytes += account.sent_bytes;
 }
 
 fn record(account: &Account, at: Duration) -> RequestRecord {

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use model::DistributionName;
 use model::limits::management::REQUEST_LOG_SECONDS_MAX;
-use rusqlite::{Connection, OptionalExtension, Result, params};
+use rusqlite::{Connection, OptionalExtension, Result, ToSql, params};
 use wire::history::{FindRequests, RECORDS_MAX, RequestRecord};
 use wire::traffic::{Ended, Wanted};
 
+/// Rows that are selected for deletion at once: their ids take 2 MB.
+const SELECTED_MAX: u32 = 250_000;
 /// `rules` has one on each line.
 pub(super) const SCHEMA: &str = "
     CREATE TABLE requests (
@@ -32,31 +34,41 @@ pub(super) fn add(db: &Connection, records: &[RequestRecord]) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn expire(
+/// The rows that are too old at `now`, up to [`SELECTED_MAX`] in the order of the table.
+pub(super) fn expired(
     db: &Connection,
     now: i64,
     retention: &[(DistributionName, u32)],
-) -> Result<usize> {
+) -> Result<Vec<i64>> {
     let before = |seconds: u32| (now + 1 - i64::from(seconds)) * 1_000;
-    let mut deleted = db
-        .prepare_cached("DELETE FROM requests WHERE at_ms < ?")?
-        .execute([before(REQUEST_LOG_SECONDS_MAX)])?;
-    let mut of_site = db.prepare_cached("DELETE FROM requests WHERE site = ? AND at_ms < ?")?;
+    let select = "SELECT rowid FROM requests WHERE at_ms < ? LIMIT ?";
+    let mut rows = row_ids(db, select, params![before(REQUEST_LOG_SECONDS_MAX), SELECTED_MAX])?;
     for (site, seconds) in retention {
-        deleted += of_site.execute(params![site.as_str(), before(*seconds)])?;
+        let select = "SELECT rowid FROM requests WHERE site = ? AND at_ms < ? LIMIT ?";
+        let room = SELECTED_MAX - rows.len() as u32;
+        rows.extend(row_ids(db, select, params![site.as_str(), before(*seconds), room])?);
     }
-    Ok(deleted)
+    rows.sort_unstable();
+    Ok(rows)
 }
 
-/// Deletes the oldest quarter of the most frequent status, in the site with the most records.
-pub(super) fn evict(db: &Connection) -> Result<usize> {
+pub(super) fn delete(db: &Connection, row: &i64) -> Result<usize> {
+    db.prepare_cached("DELETE FROM requests WHERE rowid = ?")?.execute([row])
+}
+
+/// The oldest quarter of the most frequent status, in the site with the most records.
+pub(super) fn evicted(db: &Connection) -> Result<Vec<i64>> {
     let largest = "SELECT site, status, count(*) AS records FROM requests GROUP BY site, status
         ORDER BY sum(count(*)) OVER (PARTITION BY site) DESC, records DESC LIMIT 1";
     let largest: Option<(String, u16, u32)> =
         db.query_row(largest, [], |row| row.try_into()).optional()?;
-    let delete = "DELETE FROM requests WHERE rowid IN
-        (SELECT rowid FROM requests WHERE site = ? AND status = ? ORDER BY at_ms LIMIT ? / 4 + 1)";
-    largest.map_or(Ok(0), |group| db.execute(delete, group))
+    let Some((site, status, records)) = largest else { return Ok(Vec::new()) };
+    let select = "SELECT rowid FROM requests WHERE site = ? AND status = ? ORDER BY at_ms LIMIT ?";
+    row_ids(db, select, params![site, status, SELECTED_MAX.min(records / 4 + 1)])
+}
+
+fn row_ids(db: &Connection, select: &str, values: &[&dyn ToSql]) -> Result<Vec<i64>> {
+    db.prepare_cached(select)?.query_map(values, |row| row.get(0))?.collect()
 }
 
 /// The newest first.

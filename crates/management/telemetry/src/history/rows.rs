@@ -20,8 +20,6 @@ pub(super) const SCHEMA: &str = "
         PRIMARY KEY (source, kind, began, site)
     ) WITHOUT ROWID";
 const PUT: &str = "REPLACE INTO traffic VALUES (?, ?, ?, ?, ?)";
-const DELETE: &str =
-    "DELETE FROM traffic WHERE source IN (SELECT id FROM sources) AND kind = ? AND began < ?";
 /// In place of a site: all requests, also those for unknown hosts.
 const ALL: &str = "*";
 const RANKED: [Dimension; 5] =
@@ -31,6 +29,9 @@ const TODAYS_VALUES: usize = 200;
 const PAST_VALUES: usize = 20;
 const ANSWERED_VALUES: usize = 200;
 const EXPORTED_BYTES: usize = 256 * 1024;
+
+/// Source, kind, beginning and site.
+type RowKey = (i64, u32, i64, String);
 
 pub(super) fn add(db: &Connection, minutes: &Minutes, days: HashMap<Key, Day>) -> Result<()> {
     let mut sums = BTreeMap::<_, Totals>::new();
@@ -73,36 +74,50 @@ pub(super) fn add(db: &Connection, minutes: &Minutes, days: HashMap<Key, Day>) -
     Ok(())
 }
 
-/// Deletes what is too old at `now`, and shortens the rankings of past days.
-pub(super) fn expire(db: &Connection, now: i64) -> Result<usize> {
-    let day = i64::from(DAY);
+/// The rows that are too old at `now`.
+pub(super) fn expired(db: &Connection, now: i64) -> Result<Vec<RowKey>> {
     let [.., (_, days_max)] = RETENTION;
-    let mut deleted = 0;
+    let mut rows = Vec::new();
     for (kind, days) in RETENTION.into_iter().chain(RANKED.map(|it| (it as u32, days_max))) {
         // If the clock jumps ahead by years, only the oldest step is lost at a time.
-        let before = oldest(db, kind)?.map_or(0, |it| it + 1).min(now - i64::from(days) * day);
-        deleted += db.prepare_cached(DELETE)?.execute(params![kind, before])?;
+        let kept_from = now - i64::from(days) * i64::from(DAY);
+        rows.extend(before(db, kind, oldest(db, kind)?.map_or(0, |it| it + 1).min(kept_from))?);
     }
-    let yesterday = now - now % day - day;
-    let mut unfinished = db.prepare_cached(
-        "SELECT traffic.* FROM sources CROSS JOIN traffic ON source = id
-        WHERE kind = ? AND began >= finished AND began < ?",
-    )?;
-    for kind in RANKED.map(|it| it as u32) {
-        for mut row in
-            unfinished.query_map(params![kind, yesterday], read_row)?.collect::<Result<Vec<_>>>()?
-        {
-            row.value = Ranking::decode(&row.value).finish(PAST_VALUES).encode();
-            put(db, &row)?;
-        }
-    }
-    db.prepare_cached("UPDATE sources SET finished = ?1 WHERE finished != ?1")?
-        .execute([yesterday])?;
-    Ok(deleted)
+    Ok(rows)
 }
 
-/// Deletes the oldest step of the kind that has most of its retention. Days' totals go last.
-pub(super) fn evict(db: &Connection) -> Result<usize> {
+pub(super) fn delete(db: &Connection, (source, kind, began, site): &RowKey) -> Result<usize> {
+    db.prepare_cached("DELETE FROM traffic WHERE (source, kind, began, site) = (?, ?, ?, ?)")?
+        .execute(params![source, kind, began, site])
+}
+
+/// The rankings before `day` that are not shortened yet.
+pub(super) fn unfinished(db: &Connection, day: i64) -> Result<Vec<RowKey>> {
+    let mut select = db.prepare_cached(
+        "SELECT source, kind, began, site FROM sources CROSS JOIN traffic ON source = id
+        WHERE kind = ? AND began >= finished AND began < ?",
+    )?;
+    let mut rows = Vec::new();
+    for kind in RANKED.map(|it| it as u32) {
+        let found = select.query_map(params![kind, day], |row| row.try_into())?;
+        rows.extend(found.collect::<Result<Vec<RowKey>>>()?);
+    }
+    Ok(rows)
+}
+
+/// Shortens a ranking.
+pub(super) fn finish(db: &Connection, (source, kind, began, site): &RowKey) -> Result<usize> {
+    let stored = get(db, *source, *kind, *began, site)?.unwrap_or_default();
+    let value = Ranking::decode(&stored).finish(PAST_VALUES).encode();
+    db.prepare_cached(PUT)?.execute(params![source, kind, began, site, value])
+}
+
+pub(super) fn note_finished(db: &Connection, day: i64) -> Result<usize> {
+    db.prepare_cached("UPDATE sources SET finished = ?1 WHERE finished != ?1")?.execute([day])
+}
+
+/// The oldest step of the kind that has most of its retention. Days' totals go last, or never.
+pub(super) fn evicted(db: &Connection, keeps_days: bool) -> Result<Vec<RowKey>> {
     let [minutes, hours, (_, days)] = RETENTION;
     let mut candidates = Vec::new();
     for (kind, days) in
@@ -112,10 +127,16 @@ pub(super) fn evict(db: &Connection) -> Result<usize> {
             candidates.push((kind != DAY, (last - first) / i64::from(days), kind, first));
         }
     }
-    candidates
-        .into_iter()
-        .max()
-        .map_or(Ok(0), |(.., kind, first)| db.execute(DELETE, params![kind, first + 1]))
+    let chosen = candidates.into_iter().max().filter(|(is_detail, ..)| *is_detail || !keeps_days);
+    chosen.map_or(Ok(Vec::new()), |(.., kind, first)| before(db, kind, first + 1))
+}
+
+fn before(db: &Connection, kind: u32, time: i64) -> Result<Vec<RowKey>> {
+    let mut select = db.prepare_cached(
+        "SELECT source, kind, began, site FROM traffic
+        WHERE source IN (SELECT id FROM sources) AND kind = ? AND began < ?",
+    )?;
+    select.query_map(params![kind, time], |row| row.try_into())?.collect()
 }
 
 pub(super) fn steps(

@@ -3,7 +3,7 @@ use std::path::Path;
 
 use http::{Method, StatusCode};
 use model::{Country, Moment, Tier, Viewer};
-use wire::history::DAY;
+use ports::Account;
 
 use super::*;
 
@@ -19,7 +19,7 @@ impl Countries for Swiss {
 
 fn open(directory: &Path) -> History {
     History::new(
-        &HistoryOptions { directory: directory.into(), bytes_max: 2 << 20 },
+        &HistoryOptions { directory: directory.into(), bytes_max: 2 << 20, is_lowered: false },
         Arc::new(Swiss),
     )
 }
@@ -28,7 +28,7 @@ fn at(seconds: u64) -> Duration {
     Duration::from_secs(START + seconds)
 }
 
-fn request(site: &str, status: u16, address: [u8; 4], seconds: u64) -> (Box<Account>, Duration) {
+fn request(site: &str, status: u16, address: [u8; 4], seconds: u64) -> (Account, Duration) {
     let account = Account {
         viewer: Some(Viewer::at(address.into())),
         distribution: site.parse().ok(),
@@ -39,7 +39,7 @@ fn request(site: &str, status: u16, address: [u8; 4], seconds: u64) -> (Box<Acco
         sent_bytes: 10,
         ..Account::open(Moment::START, Tier::Edge, Method::GET)
     };
-    (Box::new(account), at(seconds))
+    (account, at(seconds))
 }
 
 fn of(site: &str) -> Selection {
@@ -84,8 +84,8 @@ fn totals_outlast_a_restart_and_get_coarser() {
     let home = tempfile::tempdir().unwrap();
     for _ in 0..2 {
         let history = open(home.path());
-        history.add(&vec![request("shop", 200, [1; 4], 70); 5_000]);
-        history.add(&[request("blog", 200, [1; 4], 70), request("", 421, [1; 4], 70)]);
+        history.add(&Sums::of(vec![request("shop", 200, [1; 4], 70); 5_000]));
+        history.add(&Sums::of([request("blog", 200, [1; 4], 70), request("", 421, [1; 4], 70)]));
         history.flush(at(80), &[]);
         assert_eq!(history.by_site()["shop"].requests(), 5_000);
     }
@@ -108,7 +108,8 @@ fn totals_outlast_a_restart_and_get_coarser() {
 fn files_have_no_secret_and_no_address_beyond_its_time() {
     let home = tempfile::tempdir().unwrap();
     let history = open(home.path());
-    history.add(&[request("shop", 502, [192, 0, 2, 7], 0), request("blog", 502, [1; 4], 0)]);
+    history
+        .add(&Sums::of([request("shop", 502, [192, 0, 2, 7], 0), request("blog", 502, [1; 4], 0)]));
     history.flush(at(1), &[]);
     assert!(files_have(home.path(), "192.0.2.7") && !files_have(home.path(), "SECRET"));
     history.flush(at(61), &[("shop".parse().unwrap(), 60)]);
@@ -123,9 +124,12 @@ fn flood_evicts_only_its_own_records() {
     let home = tempfile::tempdir().unwrap();
     let history = open(home.path());
     for second in 0..20 {
-        history.add(&vec![request("shop", 403, [6; 4], second); 2_000]);
-        history.add(&[request("blog", 403, [1; 4], second), request("shop", 502, [2; 4], second)]);
-        history.add(&[request("shop", 403, [3, 0, 0, second as u8], second)]);
+        history.add(&Sums::of(vec![request("shop", 403, [6; 4], second); 2_000]));
+        history.add(&Sums::of([
+            request("blog", 403, [1; 4], second),
+            request("shop", 502, [2; 4], second),
+        ]));
+        history.add(&Sums::of([request("shop", 403, [3, 0, 0, second as u8], second)]));
         history.flush(at(second), &[]);
     }
     assert_eq!(
@@ -144,7 +148,7 @@ fn full_history_keeps_the_totals_of_days() {
     for day in 0..60 {
         let sites = (0..100)
             .map(|site| request(&format!("site-{site}"), 200, [1; 4], day * u64::from(DAY)));
-        history.add(&Vec::from_iter(sites));
+        history.add(&Sums::of(sites));
         history.flush(at(day * u64::from(DAY)), &[]);
     }
     assert_eq!(total(&history, "site-7", DAY), 60);
@@ -154,12 +158,53 @@ fn full_history_keeps_the_totals_of_days() {
 }
 
 #[test]
+fn lowered_default_deletes_no_totals_that_exist() {
+    let home = tempfile::tempdir().unwrap();
+    let sites = |seconds| {
+        Vec::from_iter((0..500).map(|site| request(&format!("site-{site}"), 200, [1; 4], seconds)))
+    };
+    let history = open(home.path());
+    history.add(&Sums::of(sites(0)));
+    history.flush(at(1), &[]);
+    drop(history);
+    let options =
+        HistoryOptions { directory: home.path().into(), bytes_max: 64 << 10, is_lowered: true };
+    let history = History::new(&options, Arc::new(Swiss));
+    history.flush(at(2), &[]);
+    assert_eq!([60, 3_600, DAY].map(|step| total(&history, "site-7", step)), [1; 3]);
+    for day in 1..20 {
+        history.add(&Sums::of(sites(day * u64::from(DAY))));
+        history.flush(at(day * u64::from(DAY)), &[]);
+    }
+    assert_eq!(total(&history, "site-7", DAY), 20);
+}
+
+#[test]
+fn large_deletion_needs_little_room() {
+    let home = tempfile::tempdir().unwrap();
+    let mut file = Database::new(home.path().join("a.sqlite"), request_log::SCHEMA, u64::MAX);
+    let fill = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000)
+        INSERT INTO requests (at_ms, site, status, url) SELECT i, 'shop', 403, zeroblob(400) FROM n";
+    file.transact(|db| db.execute(fill, [])).unwrap();
+    file.in_batches(|_| Ok(vec![1]), request_log::delete).unwrap();
+    let delete = |db: &rusqlite::Connection, row: &i64| {
+        // SQLite spills a transaction to the WAL once it outgrows its cache of 2 MB.
+        let wal = fs::metadata(format!("{}-wal", db.path().unwrap())).unwrap().len();
+        assert!(wal < 3 << 20, "{wal} bytes at row {row}");
+        request_log::delete(db, row)
+    };
+    let deleted = file.in_batches(|db| request_log::expired(db, START as i64, &[]), delete);
+    assert_eq!(deleted.unwrap(), 19_999);
+    assert!(fs::metadata(home.path().join("a.sqlite")).unwrap().len() < 100_000);
+}
+
+#[test]
 fn totals_wait_while_the_file_is_unusable() {
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("traffic.sqlite");
     rusqlite::Connection::open(&file).unwrap().execute_batch("PRAGMA user_version = 2").unwrap();
     let history = open(home.path());
-    history.add(&[request("shop", 200, [1; 4], 0)]);
+    history.add(&Sums::of([request("shop", 200, [1; 4], 0)]));
     history.flush(at(1), &[]);
     assert!(history.problem().unwrap().contains("later version"));
     fs::write(&file, [7; 20_000]).unwrap();
@@ -176,7 +221,7 @@ fn copies_in_any_order_count_once() {
     let home = tempfile::tempdir().unwrap();
     let [retiring, other] = ["a", "b"].map(|name| open(&home.path().join(name)));
     let [old, new] = [(); 2].map(|()| {
-        retiring.add(&[request("shop", 200, [1; 4], 0)]);
+        retiring.add(&Sums::of([request("shop", 200, [1; 4], 0)]));
         retiring.export(&Row::default(), 0).unwrap()
     });
     for rows in [&new, &new, &old] {

@@ -1,4 +1,4 @@
-//! Metrics by site, and the dates on which something expires.
+//! Metrics by site, the dates on which something expires, and the mesh's problems.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,27 +11,32 @@ use prometheus_client::metrics::MetricType::{Counter, Gauge, Histogram};
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use wire::history::Totals;
-use wire::incidents::{Expiry, ExpiryKind};
+use wire::incidents::{Expiry, ExpiryKind, ProblemIds};
 use wire::timeline::{LATENCY_BOUND, OUTCOMES, STATUSES};
 
 /// Only the next ones have a series.
 const EXPIRIES_MAX: usize = 100;
 
 #[derive(Debug, Default)]
-pub(super) struct Sites(Mutex<(BTreeMap<String, Totals>, Vec<Expiry>)>);
+pub(super) struct Sites(Mutex<(BTreeMap<String, Totals>, Vec<Expiry>, ProblemIds)>);
 
 impl Sites {
-    pub(super) fn set(&self, totals: BTreeMap<String, Totals>, mut expiries: Vec<Expiry>) {
+    pub(super) fn set(
+        &self,
+        totals: BTreeMap<String, Totals>,
+        mut expiries: Vec<Expiry>,
+        problems: ProblemIds,
+    ) {
         sort::ascending(&mut expiries);
         expiries.dedup();
         expiries.truncate(EXPIRIES_MAX);
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = (totals, expiries);
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = (totals, expiries, problems);
     }
 }
 
 impl Collector for Sites {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let (sites, expiries) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (sites, expiries, problems) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut counters = |name, help, label, values: &[&str], counts: fn(&Totals) -> Vec<u64>| {
             let mut family = encoder.encode_descriptor(name, help, None, Counter)?;
             for (site, totals) in sites {
@@ -71,6 +76,19 @@ impl Collector for Sites {
                 .encode_histogram::<NoLabelSet>(sum, totals.requests(), &buckets(totals), None)?;
         }
 
+        let help = "1 for each problem that `shoal top` shows, from the second scrape on; the same on all nodes";
+        let mut family = encoder.encode_descriptor("problem", help, None, Gauge)?;
+        for (id, site) in problems {
+            let id = label(id);
+            let kind = id.split('/').next().unwrap_or_default();
+            let labels = [
+                ("distribution", site.as_deref().unwrap_or_default()),
+                ("kind", kind),
+                ("id", &id),
+            ];
+            ConstGauge::new(1_i64).encode(family.encode_family(&labels)?)?;
+        }
+
         let help = "When a certificate, a CRL or a token in use expires; the next 100 of those that need an operator";
         let mut family =
             encoder.encode_descriptor("expiry_timestamp_seconds", help, None, Gauge)?;
@@ -80,11 +98,15 @@ impl Collector for Sites {
                 ExpiryKind::Crl => "crl",
                 ExpiryKind::Token => "token",
             };
-            let name = name.replace(|it: char| it.is_control() || "\"\\".contains(it), "");
             ConstGauge::new(*at as i64)
-                .encode(family.encode_family(&[("kind", kind), ("name", &name)])?)
+                .encode(family.encode_family(&[("kind", kind), ("name", &label(name))])?)
         })
     }
+}
+
+/// The library does not escape values.
+fn label(text: &str) -> String {
+    text.replace(|it: char| it.is_control() || "\"\\".contains(it), "")
 }
 
 fn buckets(totals: &Totals) -> Vec<(f64, u64)> {

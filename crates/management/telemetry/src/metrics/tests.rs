@@ -290,7 +290,11 @@ fn alerts_board_and_documents_only_name_metrics_that_exist() {
         kind: wire::incidents::ExpiryKind::Token,
         name: "ci".into(),
     };
-    metrics.observe_sites([("shop".into(), wire::history::Totals::default())].into(), vec![expiry]);
+    metrics.observe_sites(
+        [("shop".into(), wire::history::Totals::default())].into(),
+        vec![expiry],
+        [("quorum".into(), None)].into(),
+    );
     let page = metrics.encode();
     let series = || page.lines().filter(|line| !line.starts_with('#')).flat_map(names);
     for (file, text) in [

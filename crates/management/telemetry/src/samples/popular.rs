@@ -1,7 +1,7 @@
 //! The URLs with most hits in the last seconds, by their hashes.
 //!
 //! They are counted with the algorithm of Misra and Gries: if there is no counter left for a URL,
-//! all counters lose one. So every URL that gets more than one request in [`COUNTERS`] has one.
+//! all counters lose the smallest. So every URL that gets more than one request in [`COUNTERS`] has one.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -52,17 +52,15 @@ impl Popular {
         self.chosen.iter().for_each(|one| one.store(0, Relaxed));
     }
 
-    /// Counts a hit.
-    pub(super) fn count(&self, stem: u64, now: Duration) {
+    /// Counts so many `hits`.
+    pub(super) fn count(&self, stem: u64, hits: u32, now: Duration) {
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
-        counts.all += 1;
-        if let Some(count) = counts.of.get_mut(&stem) {
-            *count += 1;
-        } else if counts.of.len() < COUNTERS {
-            counts.of.insert(stem, 1);
-        } else {
+        counts.all += hits;
+        *counts.of.entry(stem).or_default() += hits;
+        if counts.of.len() > COUNTERS {
+            let least = counts.of.values().copied().min().unwrap_or(hits);
             counts.of.retain(|_, count| {
-                *count -= 1;
+                *count -= least;
                 *count > 0
             });
         }
@@ -105,7 +103,7 @@ mod tests {
             _ => 1_000 + at,
         };
         let asked = |from: u64, to: u64, second| {
-            (from..to).for_each(|at| popular.count(stem(at), Duration::from_secs(second)));
+            (from..to).for_each(|at| popular.count(stem(at), 1, Duration::from_secs(second)));
         };
         asked(1, 10_000, 0);
         assert!(popular.all().is_empty());

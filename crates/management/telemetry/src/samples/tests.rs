@@ -36,7 +36,7 @@ fn repeated_hits_are_only_counted() {
     let (samples, site) = (Samples::default(), site(0));
     let asked = [("/a?x", 1, false), ("/a?x", 1, true), ("/a?x", 1, true), ("/a?y", 1, true)];
     for (path, second, is_hit) in asked.into_iter().chain([("/a?x", 2, true), ("/a?x", 2, false)]) {
-        samples.add(&[request(&site, path, second, is_hit)]);
+        samples.add(&Sums::of([request(&site, path, second, is_hit)]));
     }
     let Evidence { samples, areas, parts, .. } = samples.evidence(None, 100, 100);
     assert_eq!(samples.iter().map(|one| one.repeated).collect::<Vec<_>>(), [2, 0, 0, 0]);
@@ -52,7 +52,7 @@ fn one_hit_may_stand_for_several() {
         hit.0.clue.as_mut().unwrap().others = 15;
         hit
     };
-    samples.add(&[several(), several()]);
+    samples.add(&Sums::of([several(), several()]));
     assert_eq!(samples.evidence(None, 9, 9).samples[0].repeated, 31);
 }
 
@@ -63,7 +63,7 @@ fn passed_request_that_stands_for_several_is_replayed_as_several() {
     let clue = passed.0.clue.as_mut().unwrap();
     clue.others = 2;
     clue.content = ports::account::clue::Content::Labelled(7);
-    samples.add(&[passed]);
+    samples.add(&Sums::of([passed]));
     let kept = samples.evidence(None, 9, 9).samples;
     let kept: Vec<_> = kept.iter().map(|one| (one.outcome, one.repeated, one.content)).collect();
     let unread = (Outcome::Miss, 0, None);
@@ -77,7 +77,7 @@ fn a_flood_leaves_a_part_of_all_urls_and_the_popular_ones() {
         let second = 1_000 + at / 10_000;
         let popular = request(&site, "/popular", second, true);
         let other = request(&site, &format!("/{}/{at}?{at}", at % 3_000), second, at % 2 == 0);
-        samples.add(&[if at % 20 == 0 { popular } else { other }]);
+        samples.add(&Sums::of([if at % 20 == 0 { popular } else { other }]));
     }
     let host = Host::parse("shop.example").unwrap();
     let stem = |path: &str| evidence::stem(&host, &Path::parse(path).unwrap());
@@ -99,8 +99,8 @@ fn a_flood_leaves_a_part_of_all_urls_and_the_popular_ones() {
 #[test]
 fn what_was_answered_under_other_settings_is_forgotten() {
     let samples = Samples::default();
-    samples.add(&[request(&site(0), "/a", 1, false), request(&site(0), "/b", 1, false)]);
+    samples.add(&Sums::of([request(&site(0), "/a", 1, false), request(&site(0), "/b", 1, false)]));
     assert_eq!(samples.evidence(None, 9, 9).samples.len(), 2);
-    samples.add(&[request(&site(60), "/a", 2, false)]);
+    samples.add(&Sums::of([request(&site(60), "/a", 2, false)]));
     assert_eq!(samples.evidence(None, 9, 9).samples.len(), 1);
 }

@@ -5,14 +5,12 @@ use std::time::Duration;
 
 use model::DistributionName;
 use model::traffic::{Counts, Period, Rank};
-use ports::Account;
 
-use super::refusals::Causes;
-use super::rules::Rules;
 use super::urls::{self, Urls};
+use crate::sums::refusals::Causes;
+use crate::sums::rules::Rules;
+use crate::sums::{DISTRIBUTIONS_MAX, Sums};
 
-/// Distributions that are counted one by one, and causes of refusals that are counted for each.
-pub(super) const DISTRIBUTIONS_MAX: usize = 1_000;
 /// Stands for all further distributions. None can have this name.
 const OTHERS: &str = "(others)";
 
@@ -33,8 +31,6 @@ pub(super) struct Span {
     /// Of its first minute only.
     pub(super) refusals: Causes,
     pub(super) rules: Rules,
-    /// Requests that came too fast to be counted.
-    pub(super) uncounted: u64,
     pub(super) urls: Urls,
     /// What the process needed of the processors, and what there was.
     needed: Duration,
@@ -52,7 +48,6 @@ impl Span {
             distributions,
             refusals,
             rules: Rules::default(),
-            uncounted: 0,
             urls: Urls::default(),
             needed,
             had,
@@ -63,19 +58,16 @@ impl Span {
         self.minute + self.minutes - 1
     }
 
-    /// Adds the `counts` of some requests for one `distribution`.
-    pub(super) fn add_counts(&mut self, distribution: Option<&DistributionName>, counts: &Counts) {
-        self.counts.add(counts);
-        if let Some(name) = distribution.filter(|_| counts.requests > 0) {
-            self.distributions.add(name, counts);
+    /// Merges the `sums` of one round, but not their sample.
+    pub(super) fn add(&mut self, sums: &Sums) {
+        self.refusals.join(&sums.refusals);
+        self.rules.join(&sums.rules);
+        for site in &sums.sites {
+            self.counts.add(&site.counts);
+            if let Some(name) = site.name.as_ref().filter(|_| site.counts.requests > 0) {
+                self.distributions.add(name, &site.counts);
+            }
         }
-    }
-
-    /// Notes a viewer's request, apart from its counts. Its URL weighs as much as `weight` of them.
-    pub(super) fn add(&mut self, account: &Account, weight: u64) {
-        self.refusals.add(account);
-        self.rules.add(account);
-        self.urls.add(account, weight);
     }
 
     pub(super) fn load(&mut self, needed: Duration, had: Duration) {
@@ -90,7 +82,6 @@ impl Span {
         self.load(later.needed, later.had);
         self.distributions.join(&later.distributions);
         self.rules.join(&later.rules);
-        self.uncounted += later.uncounted;
         self.urls.join(&later.urls);
     }
 

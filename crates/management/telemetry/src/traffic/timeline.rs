@@ -5,10 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use model::DistributionName;
-use ports::Account;
-use wire::timeline::{RESOLUTIONS, Resolution, Step, Steps, latency_bucket};
+use wire::timeline::{RESOLUTIONS, Resolution, Step, Steps};
 
-use super::span::DISTRIBUTIONS_MAX;
+use crate::sums::{DISTRIBUTIONS_MAX, SiteSums};
 
 const DAY_SECONDS: u64 = 24 * 3_600;
 
@@ -22,7 +21,7 @@ pub(super) struct Timeline {
 
 #[derive(Default)]
 struct Series {
-    /// The finest step that is being counted. It is not in `closed` yet, so that a request changes
+    /// The finest step that is being counted. It is not in `closed` yet, so that a round changes
     /// one step, and not one of each resolution.
     open: Option<Step>,
     /// For each of [`RESOLUTIONS`], oldest first.
@@ -30,18 +29,19 @@ struct Series {
 }
 
 impl Timeline {
-    /// Counts a request of a viewer or to an origin that ended at `now`, in seconds since 1970.
-    pub(super) fn add(&mut self, account: &Account, is_fetch: bool, now: u64) {
-        if account.viewer.is_none() && !is_fetch {
+    /// Counts the requests of viewers and to origins that ended at `now`, in seconds since 1970.
+    pub(super) fn add(&mut self, site: &SiteSums, now: u64) {
+        if site.counts.requests + site.counts.fetches == 0 {
             return;
         }
-        count(self.all.step_at(now), account, is_fetch);
-        let Some(name) = &account.distribution else { return };
+        let step = step_of(site);
+        self.all.step_at(now).add(&step);
+        let Some(name) = &site.name else { return };
         if let Some(series) = self.distributions.get_mut(name) {
-            count(series.step_at(now), account, is_fetch);
+            series.step_at(now).add(&step);
         } else if self.distributions.len() < DISTRIBUTIONS_MAX {
             let series = self.distributions.entry(name.clone()).or_default();
-            count(series.step_at(now), account, is_fetch);
+            series.step_at(now).add(&step);
         } else {
             self.overflowed_at = Some(now);
         }
@@ -103,33 +103,40 @@ fn append(steps: &mut VecDeque<Step>, resolution: Resolution, step: &Step) {
     steps.push_back(Step { began, ..*step });
 }
 
-fn count(step: &mut Step, account: &Account, is_fetch: bool) {
-    step.origin_requests += u32::from(is_fetch);
-    if account.viewer.is_some() {
-        let class = usize::from(account.status.as_u16() / 100).clamp(1, step.statuses.len());
-        step.outcomes[account.outcome() as usize] += 1;
-        step.statuses[class - 1] += 1;
-        step.latency[latency_bucket(account.time_to_head)] += 1;
-        step.bytes += account.sent_bytes;
+fn step_of(SiteSums { counts, totals, .. }: &SiteSums) -> Step {
+    Step {
+        began: 0,
+        outcomes: totals.outcomes.map(|count| count as u32),
+        statuses: totals.statuses.map(|count| count as u32),
+        latency: totals.latency.map(|count| count as u32),
+        origin_requests: counts.fetches as u32,
+        bytes: totals.bytes,
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use http::{Method, StatusCode};
     use model::{Moment, Tier, Viewer};
+    use ports::Account;
+    use ports::account::Source;
 
     use super::*;
+    use crate::Sums;
 
     const NOON: u64 = 1_800_000_000;
 
-    fn request(site: &str, status: u16) -> Account {
-        Account {
+    fn request(site: &str, status: u16, is_fetch: bool) -> Box<SiteSums> {
+        let account = Account {
+            source: if is_fetch { Source::Origin } else { Source::Here },
             viewer: Some(Viewer::at([192, 0, 2, 1].into())),
             distribution: Some(site.parse().unwrap()),
             status: StatusCode::from_u16(status).unwrap(),
             ..Account::open(Moment::START, Tier::Edge, Method::GET)
-        }
+        };
+        Sums::of([(account, Duration::ZERO)]).sites.remove(0)
     }
 
     fn only(site: &str) -> BTreeSet<DistributionName> {
@@ -140,8 +147,8 @@ mod tests {
     fn every_resolution_counts_each_request_once() {
         let mut timeline = Timeline::default();
         for second in 0..200 {
-            timeline.add(&request("shop", 200), false, NOON + second);
-            timeline.add(&request("blog", 404), true, NOON + second);
+            timeline.add(&request("shop", 200, false), NOON + second);
+            timeline.add(&request("blog", 404, true), NOON + second);
         }
         for (seconds, len) in [(5, 40), (60, 4), (900, 1)] {
             let sum = |names: Option<&BTreeSet<_>>| {
@@ -159,7 +166,7 @@ mod tests {
     fn two_busy_days_keep_one_day_within_the_memory_bound() {
         let mut timeline = Timeline::default();
         for second in (0..2 * DAY_SECONDS).step_by(5) {
-            timeline.add(&request("shop", 200), false, NOON + second);
+            timeline.add(&request("shop", 200, false), NOON + second);
         }
         let day = timeline.steps(900, None).steps;
         assert_eq!((day.len(), day[0].began), (96, NOON + DAY_SECONDS));
@@ -173,14 +180,14 @@ mod tests {
     fn distribution_above_the_limit_is_partial_until_idle_ones_expire() {
         let mut timeline = Timeline::default();
         for number in 0..DISTRIBUTIONS_MAX {
-            timeline.add(&request(&format!("s{number}"), 200), false, NOON);
+            timeline.add(&request(&format!("s{number}"), 200, false), NOON);
         }
         assert!(!timeline.steps(5, Some(&only("late"))).is_partial);
-        timeline.add(&request("late", 500), false, NOON);
+        timeline.add(&request("late", 500, false), NOON);
         assert!(timeline.steps(5, Some(&only("late"))).is_partial);
         assert_eq!(timeline.steps(5, None).steps[0].statuses[4], 1);
         timeline.expire(NOON + DAY_SECONDS);
-        timeline.add(&request("late", 500), false, NOON + DAY_SECONDS);
+        timeline.add(&request("late", 500, false), NOON + DAY_SECONDS);
         let late = timeline.steps(5, Some(&only("late")));
         assert_eq!((late.steps.len(), late.is_partial), (1, false));
     }

@@ -79,10 +79,11 @@ pub fn take(state: &State, watch: &Watch, now: Now, me: Edge<'_>) -> Option<Take
         let is_free = claim.is_none_or(|claim| watch.has_expired(host, claim, now.moment));
         let replaces = claim.map(|claim| claim.renewed);
         let allows_dns = allows_dns(state, host);
-        let is_able = (me.changes_dns && allows_dns) || !needs_dns(host);
+        let changes_dns = me.changes_dns || state.dns_provider_of(host).is_some();
+        let is_able = (changes_dns && allows_dns) || !needs_dns(host);
         let trouble = acme.order(host).and_then(|order| order.trouble.as_ref());
         let is_refused = trouble.is_some_and(|trouble| trouble.refusals > 0);
-        let later = if is_refused && allows_dns && !me.changes_dns { DNS_FIRST } else { 0 };
+        let later = if is_refused && allows_dns && !changes_dns { DNS_FIRST } else { 0 };
         let at = (due_at(state, host, now.date) + later).max(rate_limit.open_at(state, host));
         (is_able && is_free && at <= now.date).then(|| Take { host: host.clone(), replaces })
     };

@@ -33,7 +33,10 @@ impl State {
         let at = LogPosition::new(self.applied.epoch(), self.applied.index() + 1);
         let mut sites = commands.iter().flat_map(|one| self.sites_of(one));
         let needs_preview = has_join
-            || sites.any(|site| site.origin_responses.iter().any(|rule| !rule.tags.is_empty()))
+            || sites.any(|site| {
+                new_tags::may_purge(site)
+                    || self.distribution(&site.name).is_some_and(|it| new_tags::may_purge(it))
+            })
             || quota.applies_at(self.epochs_total + scopes)
             || self.may_change_rights(commands);
         let mut preview = needs_preview.then(|| self.clone());

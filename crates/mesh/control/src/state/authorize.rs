@@ -113,6 +113,7 @@ impl State {
                 let is_own = token.distributions.is_none() || self.is_host_of(token, host);
                 is_own.then_some(()).ok_or_else(|| Denial::Host(host.clone()))
             }
+            Command::Dns(_) => require_mesh(token, Right::Write),
             _ => require_mesh(token, Right::Admin),
         }
     }
@@ -191,7 +192,7 @@ impl State {
                 Kind::Certificate => self.may_write_certificate(token, &key, given),
                 // Its records are signed with the nodes' key.
                 Kind::RealTimeLogConfig => false,
-                Kind::Notification => false,
+                Kind::Notification | Kind::DnsProvider => false,
                 Kind::AddressSet if key == Key::blocked() => false,
                 _ if given.is_some() && after.contains(&key) && !before.contains(&key) => {
                     is_new(&key).then_some(true).ok_or_else(|| Denial::NameTaken(key.clone()))?
@@ -231,7 +232,10 @@ impl State {
         if let Some(host) = site.new_hosts(old).into_iter().find(|it| self.is_taken(token, it)) {
             return Err(Denial::Host(host.clone()));
         }
+        // The provider's credential may open the whole zone.
+        let gives_domain = site.dns.is_some() && !site.new_hosts(old).is_empty();
         let changed = changed_grant(self, site).or_else(|| site.changed_mesh_setting(old));
+        let changed = changed.or(gives_domain.then_some("a new domain, while the site has `dns`,"));
         match changed.or_else(|| self.joined_limit(token, site)) {
             Some(key) => Err(Denial::Setting(format!("site {}: {key}", site.name))),
             None => Ok(()),

@@ -72,6 +72,10 @@ impl State {
             Command::Join { member, .. } => of_node("join", &member.name),
             Command::Leave { name, .. } => of_node("remove", name),
             Command::Revoke { name, .. } => of_node("revoke", name),
+            Command::Dns(change) if change.is_by_operator => {
+                let action = if change.name.is_some() { "replace" } else { "put back" };
+                event(action, None, format!("the DNS records of {}", change.host))
+            }
             Command::Drain(name) => of_node("drain", name),
             Command::Undrain(name) => of_node("undrain", name),
             Command::ServeZone(zone) => event("put", None, format!("zone {}", zone.name)),

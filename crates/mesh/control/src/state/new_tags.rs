@@ -1,5 +1,6 @@
 //! A copy gets the tags of `origin_responses` when it is fetched. So the leader purges the copies
-//! from before a new tag, which no purge of that tag would cover.
+//! from before a new tag, which no purge of that tag would cover. It does the same for a changed
+//! `content_encoding`, which no revalidation would give them.
 
 use model::{Distribution, Effect, Invalidation, OriginResponseRule, Path, Scope};
 
@@ -10,9 +11,27 @@ pub(super) fn purge(old: &Distribution, new: &Distribution) -> Option<Invalidati
         rule.tags.iter().any(|tag| !alike().any(|it| it.tags.contains(tag)))
     };
     let rules = new.origin_responses.iter().filter(has_new_tag);
+    let rules = rules.chain(own_encodings(new, old)).chain(own_encodings(old, new));
     let scopes: Vec<_> = rules.map(|rule| scope(new, rule)).collect();
     let distribution = new.name.clone();
     (!scopes.is_empty()).then_some(Invalidation { distribution, scopes, effect: Effect::Hard })
+}
+
+/// Whether a change to or from `site` may need a purge.
+pub(super) fn may_purge(site: &Distribution) -> bool {
+    site.origin_responses.iter().any(|it| !it.tags.is_empty() || it.content_encoding.is_some())
+}
+
+/// The rules of `site` with a `content_encoding` that `other` does not give to the same responses.
+fn own_encodings<'a>(
+    site: &'a Distribution,
+    other: &'a Distribution,
+) -> impl Iterator<Item = &'a OriginResponseRule> {
+    site.origin_responses.iter().filter(|rule| {
+        let mut alike = other.origin_responses.iter().filter(|it| has_same_conditions(it, rule));
+        rule.content_encoding.is_some()
+            && !alike.any(|it| it.content_encoding == rule.content_encoding)
+    })
 }
 
 fn has_same_conditions(one: &OriginResponseRule, other: &OriginResponseRule) -> bool {

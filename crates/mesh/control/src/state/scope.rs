@@ -105,10 +105,15 @@ impl State {
             && !self.covers_other_sites(token, host)
     }
 
+    /// `key`, and all resources that it refers to, also indirectly.
+    pub fn referenced_by(&self, key: Key) -> BTreeSet<Key> {
+        reachable([key], |key| self.table.get(key))
+    }
+
     /// The distributions that are among `keys`, or refer to one of them, also indirectly.
     pub fn users_of<'a>(&'a self, keys: &'a BTreeSet<Key>) -> impl Iterator<Item = &'a Document> {
         self.documents(Kind::Distribution)
-            .filter(|site| !reachable([site.key()], |key| self.table.get(key)).is_disjoint(keys))
+            .filter(|site| !self.referenced_by(site.key()).is_disjoint(keys))
     }
 
     /// Whether the wildcard `host` covers an alias of a distribution that `token` is not for.

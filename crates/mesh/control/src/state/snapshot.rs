@@ -15,7 +15,7 @@ use std::sync::Arc;
 use model::resource::{Document, Key, Kind};
 use model::rollout::RolloutId;
 use model::{
-    CertificateName, DefinitionName, Definitions, DistributionName, LogPosition, Member,
+    CertificateName, DefinitionName, Definitions, DistributionName, Host, LogPosition, Member,
     NamedCertificate, NodeName, Region, Secret, Store, Zone,
 };
 use serde::de::{DeserializeSeed, Error as _, MapAccess, SeqAccess, Visitor};
@@ -27,6 +27,7 @@ use crate::addresses::Entries;
 use crate::audit::Trail;
 use crate::changes::Changes;
 use crate::command::{CommandId, Record};
+use crate::dns::ManagedName;
 use crate::document;
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
@@ -133,6 +134,7 @@ sections! {
     "rollout_starters" 1 state.rollout_starters: BTreeMap<RolloutId, Writer>,
     "stale_if_error" 1 state.stale_if_error: StaleIfError,
     "has_path_purges" 1 state.has_path_purges: bool,
+    "dns_names" 1 state.dns_names: BTreeMap<Host, ManagedName>,
 }
 
 /// The state, and the documents of its table that no index has.

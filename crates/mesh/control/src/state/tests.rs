@@ -12,6 +12,7 @@ mod rollouts;
 mod roster;
 mod shields;
 mod routing;
+mod dns;
 mod acme;
 mod certificates;
 mod cloudfront;

@@ -69,6 +69,7 @@ impl State {
         Validation::new(self, &next, changes, by).check()?;
         next.check_records(self, changes)?;
         validate::replace_distributions(&mut next.distributions, changes)?;
+        next.check_dns_domains(changes)?;
         next.end_outdated_rollouts(self, by);
         changes.iter().try_for_each(|change| next.index(change, by))?;
         let is_policy = |change: &Change| Kind::POLICIES.contains(&change.kind());

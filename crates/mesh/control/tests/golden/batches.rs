@@ -208,6 +208,41 @@ fn notifications_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn dns_providers_and_their_records_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["dns"] = "main".into();
+    let provider = json!({
+        "name": "main", "kind": "route53", "key": "(not shown: 0123456789abcdef)",
+        "server": "https://dns.example", "zone_id": "Z1", "name_servers": ["ns.example"],
+        "ttl_seconds": 30, "private_addresses": true,
+    });
+    let documents = [document(Kind::DnsProvider, provider), document(Kind::Distribution, site)];
+    let records = |value, mode| {
+        let record = json!([{ "type": "A", "value": value, "mode": mode, "ttl_seconds": 60 }]);
+        serde_json::from_value(record).unwrap()
+    };
+    let name = control::dns::ManagedName {
+        version: model::LogPosition::ZERO,
+        provider: "main".parse().unwrap(),
+        own: records("192.0.2.1", "plain"),
+        pending: vec![records("192.0.2.2", "proxied")],
+        written_ttl: Some(60),
+        replaced: records("lb.example Z2 false", "alias"),
+        challenges: vec![("value".into(), 1_800_000_900)],
+        cached_until: vec![("192.0.2.3".into(), 1_800_000_600)],
+    };
+    let host = model::Host::parse("shop.example").unwrap();
+    let change =
+        control::dns::Change { host, known: name.version, name: Some(name), is_by_operator: true };
+    let commands =
+        vec![envelope(971, documents.map(Change::put).into()), signed(972, Command::Dns(change))];
+    check("dns-1", &commands);
+    let state = state([all_commands(), commands].concat(), fingerprint);
+    assert_eq!((state.dns_providers().count(), state.dns_names().count()), (1, 1));
+    check("dns-1-snapshot", &state);
+}
+
+#[test]
 fn records_and_invalidations_of_cloudfronts_api_are_read_and_written_as_they_were() {
     let mut site = plain();
     for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {

@@ -7,6 +7,7 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use model::fields::RequestMetadata;
 use model::fields::stored::CONTEXT;
 use model::image::Transform;
+use model::redirect::{Accepts, Location, RedirectTarget};
 use model::rollout::RolloutId;
 use model::{Path, RequestHeaders};
 
@@ -25,6 +26,10 @@ const REQUEST_ID: &str = "shoal-request-id";
 const IMAGE: &str = "x-forwarded-shoal-image";
 /// Since protocol 7.
 const SOURCE_TAGS: &str = "x-forwarded-shoal-tags";
+/// Since protocol 7.
+const TARGET: &str = "x-forwarded-shoal-target";
+/// Since protocol 7. It is an `ETag`, or empty for [`Accepts::Nothing`].
+const TARGET_ETAG: &str = "x-forwarded-shoal-target-etag";
 const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
 const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
 const PREFETCH: &str = "shoal-prefetch";
@@ -57,7 +62,7 @@ fn is_internal(name: &HeaderName) -> bool {
     match name.as_str() {
         RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
         | BACKGROUND | IMAGE | SOURCE_TAGS | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR
-        | ORIGIN | PORT => true,
+        | ORIGIN | PORT | TARGET | TARGET_ETAG => true,
         _ => name == CONTEXT,
     }
 }
@@ -75,9 +80,15 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         rule_headers,
         image,
         source_tags,
+        redirect_target,
         request_id,
     } = &headers.metadata;
     let bytes = |value: &HeaderValue| value.as_bytes().to_vec();
+    let target_etag = redirect_target.as_ref().and_then(|it| match &it.accepts {
+        Accepts::Any => None,
+        Accepts::Etag(etag) => Some(bytes(etag)),
+        Accepts::Nothing => Some(Vec::new()),
+    });
     let lines = [
         // It holds for one hop: an older node passes it on, and does not have it in its key.
         (RAW_QUERY, has_raw_query.then(|| tier.as_str().into())),
@@ -85,6 +96,8 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         (REQUEST_ID, request_id.as_deref().map(bytes)),
         (IMAGE, image.map(|it| it.to_string().into())),
         (SOURCE_TAGS, source_tags.as_deref().map(bytes)),
+        (TARGET, redirect_target.as_ref().map(|it| bytes(&it.location.reveal()))),
+        (TARGET_ETAG, target_etag),
         (UNKNOWN_VIEWER, is_unknown_viewer.then(|| "1".into())),
         (POOL_MEMBER, pool_member.map(|mark| format!("{mark:016x}").into())),
         (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
@@ -116,6 +129,14 @@ pub(super) fn decode(question: &mut Question) {
         hex::decode_to_slice(text(DELTA_HASHES)?, hashes.as_flattened_mut()).ok()?;
         Some(Box::new(DeltaRequest { old_path: Path::parse(path).ok()?, hashes }))
     });
+    let redirect_target = text(TARGET).and_then(Location::parse).map(|location| {
+        let accepts = match get(TARGET_ETAG) {
+            None => Accepts::Any,
+            Some(etag) if etag.is_empty() => Accepts::Nothing,
+            Some(etag) => Accepts::Etag(etag.clone()),
+        };
+        Arc::new(RedirectTarget { location, accepts })
+    });
     question.headers.metadata = RequestMetadata {
         port: question.headers.metadata.port,
         has_raw_query: text(RAW_QUERY) == Some(question.tier.as_str()),
@@ -125,6 +146,7 @@ pub(super) fn decode(question: &mut Question) {
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
         image: text(IMAGE).and_then(Transform::parse),
         source_tags: get(SOURCE_TAGS).cloned().map(Arc::new),
+        redirect_target,
         request_id: get(REQUEST_ID).cloned().map(Arc::new),
         rule_headers: get(RULE_HEADERS).cloned().map(Arc::new),
     };

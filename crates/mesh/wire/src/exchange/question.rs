@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::HeaderValue;
 use model::limits::{FRAME_BYTES_MAX, OTHER_URLS_MAX, SLICE_BYTES, SLICED_BYTES_MAX};
+use model::protocol::REDIRECTS_PROTOCOL;
 use model::rollout::RolloutId;
 use model::{Attributes, Authority, LogPosition, Party, Path, RequestHeaders, Tier};
 use serde::{Deserialize, Serialize};
@@ -149,6 +150,8 @@ impl Question {
         match self.mode {
             // An older node would drop the tags, or take a size with flags for the original.
             _ if needs_image_urls && protocol < model::protocol::IMAGE_URLS_PROTOCOL => None,
+            // It would answer with the origin's response.
+            _ if metadata.redirect_target.is_some() && protocol < REDIRECTS_PROTOCOL => None,
             _ if protocol >= STALE_SINCE => Some(self.encode()),
             _ if metadata.image.is_some() => None,
             _ if protocol >= REWRITES_SINCE => {

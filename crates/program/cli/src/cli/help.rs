@@ -27,22 +27,39 @@ const EVERYDAY: [(&str, &str); 12] = [
 const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Run a mesh",
-        &["demo", "node", "reload", "restart", "move", "retire", "ca", "recover", "test"],
+        &[
+            "demo", "service", "node", "reload", "restart", "move", "retire", "ca", "recover",
+            "test",
+        ],
     ),
     (
         "Serve sites",
-        &["tunnel", "import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"],
+        &[
+            "folder", "tunnel", "import", "renew", "delete", "function", "kv", "warm", "sign",
+            "decrypt",
+        ],
     ),
     ("Inspect caches", &["explain", "cache", "invalidations"]),
     ("Protect sites", &["unblock", "addresses"]),
     ("Work as a team", &["token", "rollout", "history", "diff", "audit", "backup", "restore"]),
-    ("Route viewers to edges", &["route", "drain", "undrain", "announce"]),
+    ("Route viewers to edges", &["dns", "route", "drain", "undrain", "announce"]),
     ("Shell", &["completions", "man"]),
 ];
 
 /// Commands that ask no node.
-const ALONE: [&str; 10] =
-    ["serve", "demo", "node", "ca", "recover", "sign", "decrypt", "announce", "completions", "man"];
+const ALONE: [&str; 11] = [
+    "serve",
+    "service",
+    "demo",
+    "node",
+    "ca",
+    "recover",
+    "sign",
+    "decrypt",
+    "announce",
+    "completions",
+    "man",
+];
 
 const AFTER: &str = "\
 shoal COMMAND --help explains a command. Any node can be asked; choose it with --admin or

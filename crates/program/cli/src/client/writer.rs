@@ -19,7 +19,7 @@ use serde_json::Value;
 use terminal::{output, units};
 
 use super::unfinished::{Stage, Unfinished};
-use super::{Admin, NoAnswer, Refused, fact};
+use super::{Admin, NoAnswer, Refused, fact, from_value};
 
 /// Longer than a node waits for any level by default.
 const TIMEOUT: Duration = Duration::from_secs(35);
@@ -107,7 +107,7 @@ pub(crate) struct Written {
 impl Written {
     /// The receipt in the answer.
     pub(crate) fn receipt(&self) -> serde_json::Result<Receipt> {
-        serde_json::from_value(self.answer.get("receipt").unwrap_or(&self.answer).clone())
+        from_value(self.answer.get("receipt").unwrap_or(&self.answer))
     }
 }
 

@@ -18,7 +18,7 @@ use terminal::table::{Fit, Table};
 use terminal::units::grouped;
 
 use super::{warnings, when};
-use crate::client::{Admin, Change, Globals, Retry, Writer};
+use crate::client::{Admin, Change, Globals, Retry, Writer, from_value};
 
 const DEADLINE: Duration = Duration::from_secs(120);
 /// Entries in one command, so that a large import delays no purge for long.
@@ -222,7 +222,7 @@ async fn change(
     let written = writer.send_fenced(&change.json(request)?, "use the old entries").await?;
     match written.is_earlier {
         true => Ok(AddressesReceipt { receipt: written.receipt()?, warnings: Vec::new() }),
-        false => Ok(serde_json::from_value(written.answer)?),
+        false => Ok(from_value(&written.answer)?),
     }
 }
 

@@ -4,12 +4,12 @@ use std::fmt::{self, Display};
 use std::sync::Arc;
 use std::time::Duration;
 
-use advice::Change;
+use advice::{Change, Switch};
 use anyhow::{bail, ensure};
 use http::Method;
 use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest, Resources};
-use model::Distribution;
 use model::resource::Kind;
+use model::{Distribution, DistributionName};
 use serde_json::json;
 use terminal::output::{BOLD, DIM, GOOD, paint};
 use terminal::units::grouped;
@@ -29,6 +29,9 @@ pub(crate) struct Arguments {
     /// Apply the advice with these numbers, such as `1,3`, and print what changes.
     #[arg(long, value_name = "NUMBER", value_delimiter = ',')]
     apply: Vec<usize>,
+    /// Only for this site. Give it with --apply too, since the numbers differ.
+    #[arg(long, alias = "distribution", value_name = "NAME|DOMAIN")]
+    site: Option<DistributionName>,
     #[command(flatten)]
     retry: Retry,
 }
@@ -38,7 +41,9 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let is_key_unused = arguments.apply.is_empty() && arguments.retry.idempotency_key.is_some();
     ensure!(!is_key_unused, "--idempotency-key has no effect without --apply");
     let admin = &globals.admin;
-    let report: AdviceReport = admin.get_documents("/v1/advice", DEADLINE).await?;
+    let site = arguments.site.as_ref();
+    let query = site.map(|name| format!("?distribution={name}")).unwrap_or_default();
+    let report: AdviceReport = admin.get_documents(&format!("/v1/advice{query}"), DEADLINE).await?;
     let target = match arguments.apply.is_empty() {
         true => "/v1/distributions",
         // What is written must be whole.
@@ -48,7 +53,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     if !arguments.apply.is_empty() {
         return follow(&arguments, &report, resolved(distributions, globals).await?, globals).await;
     }
-    globals.show(&report, || Shown { report: &report, present: &distributions })
+    globals.show(&report, || Shown { report: &report, present: &distributions, site })
 }
 
 /// The sites with the values of the policies that they name.
@@ -74,13 +79,14 @@ async fn resolved(
 
 /// Applies the advice with these numbers as one change of the mesh.
 async fn follow(
-    Arguments { apply: numbers, retry }: &Arguments,
+    Arguments { apply: numbers, site, retry }: &Arguments,
     report: &AdviceReport,
     known: Vec<Arc<Distribution>>,
     globals: &Globals,
 ) -> anyhow::Result<()> {
     // Once advice is followed, the same number stands for the next one.
-    let identity = Identity::of(&("advise", numbers))?;
+    let command = site.as_ref().map_or("advise".to_owned(), |name| format!("advise {name}"));
+    let identity = Identity::of(&(command, numbers))?;
     let mut writer = retry.writer(&globals.admin);
     if let Some(earlier) = writer.earlier(identity).await? {
         return globals.show(&json!({ "changes": {}, "receipt": earlier.answer }), || "");
@@ -92,13 +98,19 @@ async fn follow(
             bail!("there is no advice {number}: shoal advise lists what there is");
         };
         if advice.settings.is_none() {
-            bail!(
-                "advice {number} is for nodes: change [cache] in the file of each, and restart it"
-            );
+            let step = match advice.node_settings {
+                Some(_) => "change [cache] in the file of each, and restart it",
+                None => &advice.change,
+            };
+            bail!("advice {number} is for nodes: {step}");
         }
-        let change: Change = control::from_json(advice.details.clone())?;
+        let details = || advice.details.clone();
         for one in &mut changed {
-            if let Some(after) = change.apply(one) {
+            let after = match control::from_json::<Switch>(details()) {
+                Ok(switch) => switch.apply(one),
+                Err(_) => control::from_json::<Change>(details())?.apply(one),
+            };
+            if let Some(after) = after {
                 *one = Arc::new(after);
             }
         }
@@ -125,6 +137,7 @@ async fn follow(
 struct Shown<'a> {
     report: &'a AdviceReport,
     present: &'a [Arc<Distribution>],
+    site: Option<&'a DistributionName>,
 }
 
 impl Display for Shown<'_> {
@@ -143,20 +156,28 @@ impl Display for Shown<'_> {
             advice.iter().map(|one| of(one).chars().count()).max().unwrap_or_default()
         };
         let [gains, paths] = [width(|one| &one.gain), width(|one| &one.paths)];
+        let sites = width(|one| one.distribution.as_deref().unwrap_or_default());
         for (at, one) in advice.iter().enumerate() {
             let Advised { gain, paths: path, change, reason, .. } = one;
             let gain = paint(BOLD, format!("{gain:>gains$}"));
-            writeln!(f, "\n{}. {gain}  {path:<paths$}  {change}  ({reason})", at + 1)?;
+            let site = one.distribution.as_deref().unwrap_or_default();
+            writeln!(
+                f,
+                "\n{}. {gain}  {site:<sites$}  {path:<paths$}  {change}  ({reason})",
+                at + 1
+            )?;
             write!(f, "{}", paint(DIM, lines(one, self.present)))?;
         }
         if *truncated {
             writeln!(f, "\nMore advice is not shown: follow this, then ask again.")?;
         }
         for purge in purges {
-            writeln!(f, "\n{}  {}", paint(BOLD, format!("-{} purges", purge.saved)), purge.advice)?;
+            let gain = paint(BOLD, format!("-{} purges", purge.saved));
+            writeln!(f, "\n{gain}  {}  {}", purge.distribution, purge.advice)?;
         }
         if advice.iter().any(|one| one.settings.is_some()) {
-            writeln!(f, "\nshoal advise --apply 1 follows the first advice.")?;
+            let site = self.site.map(|name| format!(" --site {name}")).unwrap_or_default();
+            writeln!(f, "\nshoal advise{site} --apply 1 follows the first advice.")?;
         }
         explain::write_silent(f, silent)
     }

@@ -2,6 +2,7 @@
 
 mod authority;
 mod definitions;
+mod dns;
 mod files;
 mod https;
 mod limits;
@@ -9,12 +10,14 @@ mod mesh;
 mod present;
 mod prune;
 mod report;
+mod unnamed;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::LocalBoxFuture;
 use http::Method;
 use manage::view::{Candidate, Change, ResourcesReceipt, ResourcesRequest};
 use model::Distribution;
@@ -22,11 +25,14 @@ use model::resource::Key;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use sitefile::Site;
+use terminal::output;
 
-use super::certificate_orders::DefaultAuthority;
+use super::certificate_orders::{self, DefaultAuthority};
 use super::staged::Staged;
 use super::warnings::{self, Strict};
-use crate::client::{self, Globals, Identity, LARGE_TIMEOUT, Retry, Unfinished, Writer, Written};
+use crate::client::{
+    self, Globals, Identity, LARGE_TIMEOUT, Retry, Unfinished, Writer, Written, from_value,
+};
 use definitions::Known;
 use files::Files;
 use prune::Pruned;
@@ -41,7 +47,8 @@ const OLD_CONTENT: &str = "serve old content";
 ///
 /// Prints what changes, and warns of settings that have no effect. What is not in the files stays
 /// as it is, unless --prune is given. For a site with https = true, it waits for the certificates, and
-/// exits with 2 if one cannot be ordered.
+/// exits with 2 if one cannot be ordered. For a site with `dns`, it shows the records that would be
+/// replaced, and exits with 2 unless you agree.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// TOML file with [[site]] tables, or a directory with *.toml files at any depth; `-` reads
@@ -73,6 +80,9 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "PATH", num_args = 0..=1, default_missing_value = "/*")]
     #[arg(conflicts_with = "staged")]
     purge: Vec<String>,
+    /// Agree that the DNS records are replaced for which an earlier run has printed this code.
+    #[arg(long, value_name = "CODE", conflicts_with_all = ["check", "dry_run", "staged"])]
+    replace_records: Option<String>,
     #[command(flatten)]
     authority: DefaultAuthority,
     #[command(flatten)]
@@ -91,6 +101,11 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         return checked(&files.site, &files.warnings, globals).map(|()| ExitCode::SUCCESS);
     }
     let domains = https::domains(&files.site);
+    let dns_domains = dns::domains(&files.site.distribution);
+    anyhow::ensure!(
+        arguments.replace_records.is_none() || !dns_domains.is_empty(),
+        "--replace-records has no effect, since no site in the files has `dns`"
+    );
     let authority = match files.authority()? {
         None if !domains.is_empty() => https::authority(&arguments.authority, globals).await?,
         given => given,
@@ -110,15 +125,55 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         let change = change.map_err(|error| writer.failed(error))?;
         report.authority = Some((request.authority.directory, change));
     }
-    if arguments.dry_run || report.staged.is_some() || domains.is_empty() {
+    let follow_up = async {
+        let new = match dns_domains.is_empty() {
+            true => Vec::new(),
+            false => {
+                dns::take_over(dns_domains, arguments.replace_records.as_deref(), globals).await?
+            }
+        };
+        if !domains.is_empty() {
+            certificate_orders::wait(&domains, &globals.admin, globals.json).await?;
+        }
+        if !new.is_empty() {
+            dns::wait_until_served(&new, globals).await;
+        }
+        Ok(())
+    };
+    if arguments.dry_run || report.staged.is_some() {
         globals.show(&report, || &report)?;
-    } else if !https::show_and_wait(&report, &domains, globals).await? {
+    } else if !show_and_finish(&report, Box::pin(follow_up), globals).await? {
         return Ok(ExitCode::from(2));
     }
     if let Some(staged) = &report.staged {
         return Ok(staged.exit_code().into());
     }
     Ok(if arguments.exit_code && report.has_changes() { WOULD_CHANGE } else { 0 }.into())
+}
+
+/// Prints the report, and runs what follows the write. Returns whether that has succeeded.
+async fn show_and_finish(
+    report: &Report,
+    follow_up: LocalBoxFuture<'_, anyhow::Result<()>>,
+    globals: &Globals,
+) -> anyhow::Result<bool> {
+    if !globals.json {
+        output::text(report);
+    }
+    let finished = follow_up.await;
+    let mut json = serde_json::to_value(report)?;
+    match &finished {
+        Err(error) if globals.json => {
+            json["error"] = format!("{error:#}").into();
+            json["code"] = "partly-applied".into();
+        }
+        Err(error) => output::error(&anyhow::anyhow!("the files are applied, but {error:#}")),
+        Ok(()) => {}
+    }
+    if globals.json {
+        output::json(json);
+    }
+    Ok(finished.is_ok())
 }
 
 /// Compares the sites and definitions with the mesh's, and writes those that differ.
@@ -136,7 +191,8 @@ async fn apply(
     let defined = Known::read(&files.site, needs_versions, &globals.admin).await?;
     let pruned =
         if *prune { Pruned::read(&files.site, &globals.admin).await? } else { Pruned::default() };
-    let Site { distribution: mut sites, mut definitions, .. } = std::mem::take(&mut files.site);
+    let Site { distribution: mut sites, mut definitions, unnamed, .. } =
+        std::mem::take(&mut files.site);
     let left_out = mesh::leave_out_new_keys(&mut sites, &globals.admin).await;
     let present = present::read(&sites, globals).await?;
     let known = &present.known;
@@ -153,8 +209,10 @@ async fn apply(
         .for_each(|one| report.add_definition(one, defined.documents.get(&one.key())));
     report.add_pruned(&pruned);
     let of_mesh = mesh::warnings(&sites, &definitions, sets_authority, globals).await?;
+    let switched_off = unnamed::warnings(&sites, &unnamed, &present);
     report.warnings =
-        [files.warnings, limits::warnings(&sites, globals).await, of_mesh, left_out].concat();
+        [files.warnings, limits::warnings(&sites, globals).await, of_mesh, left_out, switched_off]
+            .concat();
     arguments.strict.check(&report.warnings)?;
     if !globals.json {
         warnings::print(&report.warnings);
@@ -173,7 +231,7 @@ async fn apply(
     } else if report.has_changes() && staged.is_wanted() {
         let (_, request) =
             defined.request(&definitions, distributions, &present, (&pruned, &[]))?;
-        let ResourcesRequest { changes, .. } = serde_json::from_value(request)?;
+        let ResourcesRequest { changes, .. } = from_value(&request)?;
         let candidate = Candidate { changes, ..Candidate::default() };
         report.staged = Some(staged.run(candidate, writer, globals).await?);
     } else if report.has_changes() {
@@ -194,7 +252,7 @@ async fn apply(
             }
         }
     } else if !purge.is_empty() {
-        terminal::output::note("no site changes, so nothing is purged");
+        output::note("no site changes, so nothing is purged");
     }
     Ok(report)
 }
@@ -206,7 +264,7 @@ fn note_stale_if_error(sites: &[Distribution]) {
             && site.behaviors().any(|(_, it)| it.cache_policy.stale_if_error_seconds > 0)
     };
     if let Some(site) = sites.iter().find(is_affected) {
-        terminal::output::note(format!(
+        output::note(format!(
             "{}: stale_if_error_seconds only holds while the mesh has a quorum. To serve copies \
              without one too, set purging.when_fenced = \"stale-if-error\"; purges then wait for \
              stopped nodes",

@@ -38,7 +38,7 @@ pub(crate) struct Arguments {
 pub(super) struct Passphrase {
     /// File with the passphrase, on one line; `-` reads standard input.
     #[arg(long, value_name = "FILE")]
-    passphrase_file: PathBuf,
+    pub(super) passphrase_file: PathBuf,
 }
 
 impl Passphrase {

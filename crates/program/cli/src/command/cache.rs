@@ -22,8 +22,6 @@ use crate::command::{explain, purge};
 
 /// Disks may have to be read.
 const DEADLINE: Duration = Duration::from_secs(90);
-/// How long `shoal status` waits for the state of disks.
-const GLANCE: Duration = Duration::from_secs(3);
 
 /// Show how full the caches are, and what is in them.
 #[derive(clap::Args)]
@@ -72,20 +70,6 @@ async fn stat(globals: &Globals) -> anyhow::Result<ExitCode> {
     globals.show(&caches, || Stat(&caches))?;
     let fails = |node: &Cache| node.disks.iter().any(|disk| disk.problem.is_some());
     Ok(if caches.nodes.iter().any(fails) { ExitCode::FAILURE } else { ExitCode::SUCCESS })
-}
-
-/// The disks that fail, a line each; nothing unless the nodes tell it at once.
-pub(super) async fn failing_disks(globals: &Globals) -> String {
-    let caches = globals.admin.get::<Caches>("/v1/caches", GLANCE).await;
-    let mut text = String::new();
-    for Cache { node, disks, .. } in caches.map(|caches| caches.nodes).unwrap_or_default() {
-        for CacheDisk { directory, problem, .. } in disks {
-            let Some(problem) = problem else { continue };
-            text += &paint(BAD, format!("{node} serves without its disk {directory}: {problem}"));
-            text.push('\n');
-        }
-    }
-    text
 }
 
 async fn ls(prefix: &str, globals: &Globals) -> anyhow::Result<ExitCode> {

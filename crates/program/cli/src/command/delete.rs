@@ -27,7 +27,7 @@ pub(crate) struct Arguments {
 enum What {
     #[command(flatten)]
     Resource(PerKind<Target>),
-    /// Remove a node for good: other nodes take over its objects.
+    /// Remove a node: other nodes take over its objects. It can rejoin, unless it is revoked.
     Node {
         /// Its name.
         name: NodeName,

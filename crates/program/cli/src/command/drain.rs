@@ -1,11 +1,16 @@
 //! `shoal drain` and `shoal undrain`: send viewers and keys to other nodes, and back.
 
+mod records;
+
+use std::process::ExitCode;
 use std::time::Duration;
 
 use http::Method;
+use manage::view::Resources;
 use model::NodeName;
-use serde_json::Value;
+use serde_json::{Value, json};
 use terminal::output;
+use tokio::time::Instant;
 
 use crate::client::{Change, Globals, Retry};
 
@@ -15,7 +20,8 @@ const DEADLINE: Duration = Duration::from_secs(30);
 ///
 /// The node is left out of DNS answers, and a little later its anycast routes get the lowest
 /// priority. Others take its keys, and get its copies when they need them. It keeps serving until
-/// you stop it. The command returns when the DNS TTL has passed; `shoal undrain` reverts it.
+/// you stop it. The command waits for the name servers and the DNS TTL, and exits with 2 if the address
+/// stays in the records at a DNS provider. `shoal undrain` reverts it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The node.
@@ -37,37 +43,73 @@ pub(crate) struct UndrainArguments {
 }
 
 /// Runs `shoal drain`.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
     let Arguments { name, no_wait, retry } = arguments;
-    let (receipt, ttl) = begin(&name, &retry, globals).await?;
-    if !no_wait {
-        wait_for_resolvers(&name, ttl).await;
+    let (receipt, drained) = begin(&name, &retry, globals).await?;
+    if !no_wait && let Err(error) = drained.wait_for_resolvers(&name, globals).await {
+        match globals.json {
+            true => {
+                output::json(json!({ "error": format!("{error:#}"), "code": "partly-applied" }))
+            }
+            false => output::error(&error),
+        }
+        return Ok(ExitCode::from(2));
     }
     globals.show(&receipt, || match no_wait {
-        true => format!("{name} drains: resolvers forget it within {ttl} s\n"),
+        true if drained.has_provider => {
+            format!("{name} drains: `shoal dns status` shows when it has left the records\n")
+        }
+        true => format!("{name} drains: resolvers forget it within {} s\n", drained.zone_ttl),
         false => format!(
             "{name} gets no new viewers. Stop it with SIGTERM: it finishes running responses \
              first.\n"
         ),
-    })
+    })?;
+    Ok(ExitCode::SUCCESS)
 }
 
-/// Drains the node. Returns the receipt, and the DNS TTL in seconds.
+/// A drain that has begun.
+pub(super) struct Drained {
+    at: Instant,
+    /// The TTL in the mesh's own zone, in seconds.
+    zone_ttl: u64,
+    has_provider: bool,
+}
+
+/// Drains the node, and returns the receipt.
 pub(super) async fn begin(
     name: &NodeName,
     retry: &Retry,
     globals: &Globals,
-) -> anyhow::Result<(Value, u64)> {
+) -> anyhow::Result<(Value, Drained)> {
     // Asked first, so that nothing can fail after the change.
     let status: Value = globals.admin.get("/v1/status", DEADLINE).await?;
+    // A node of an earlier release does not know the kind.
+    let providers = globals.admin.get::<Resources>("/v1/resources/dns_provider", DEADLINE).await;
     let receipt = change(Method::PUT, name, retry, globals).await?;
-    Ok((receipt, status["dns_ttl_seconds"].as_u64().unwrap_or_default()))
+    let drained = Drained {
+        at: Instant::now(),
+        zone_ttl: status["dns_ttl_seconds"].as_u64().unwrap_or_default(),
+        has_provider: providers.is_ok_and(|it| !it.resources.is_empty()),
+    };
+    Ok((receipt, drained))
 }
 
-pub(super) async fn wait_for_resolvers(name: &NodeName, seconds: u64) {
-    for left in (1..=seconds).rev() {
-        output::progress(format!("resolvers forget {name} within {left} s"));
-        tokio::time::sleep(Duration::from_secs(1)).await;
+impl Drained {
+    /// Waits until no resolver has the node's addresses. Fails if they stay at a provider.
+    pub(super) async fn wait_for_resolvers(
+        &self,
+        name: &NodeName,
+        globals: &Globals,
+    ) -> anyhow::Result<()> {
+        let ttl =
+            if self.has_provider { records::wait_until_removed(name, globals).await? } else { 0 };
+        let seconds = ttl.max(self.zone_ttl.saturating_sub(self.at.elapsed().as_secs()));
+        for left in (1..=seconds).rev() {
+            output::progress(format!("resolvers forget {name} within {left} s"));
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        Ok(())
     }
 }
 

@@ -8,7 +8,7 @@ use model::resource::{Key, Kind};
 use terminal::output::inline;
 use terminal::table::{Fit, Table};
 
-use crate::client::{Change, Globals, LARGE_TIMEOUT, Retry, Written};
+use crate::client::{Change, Globals, LARGE_TIMEOUT, Retry, Written, from_value};
 use crate::command::rollout::Shown;
 use crate::command::{warnings, when};
 
@@ -113,7 +113,7 @@ pub(crate) async fn rollback(
     if written.is_earlier {
         return globals.show(&written.answer, || format!("{key} rolled back\n"));
     }
-    let Rollback { difference, result } = serde_json::from_value(written.answer.clone())?;
+    let Rollback { difference, result } = from_value(&written.answer)?;
     let Difference { from, to, differences } = difference;
     let what = format!("{key} {} from version {from} to {to}\n", verb(&arguments));
     report(&written, what + &lines(&differences), &result, globals)
@@ -125,7 +125,7 @@ async fn undo(arguments: &RollbackArguments, globals: &Globals) -> anyhow::Resul
     if written.is_earlier {
         return globals.show(&written.answer, || "the change was rolled back\n");
     }
-    let Undo { time, author, resources, result } = serde_json::from_value(written.answer.clone())?;
+    let Undo { time, author, resources, result } = from_value(&written.answer)?;
     let by = author.map(|author| format!(" by {}", inline(&author))).unwrap_or_default();
     let date = when::date(Duration::from_secs(time));
     let mut text = format!("the change of {date} UTC{by} {}\n", verb(arguments));

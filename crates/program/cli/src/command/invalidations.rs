@@ -56,7 +56,7 @@ pub(crate) struct Arguments {
     )]
     limit: u16,
     /// List only the purges of this site.
-    #[arg(short = 'd', long, value_name = "NAME", conflicts_with = "id")]
+    #[arg(short = 'd', long, value_name = "NAME|DOMAIN", conflicts_with = "id")]
     site: Option<DistributionName>,
     /// Wait until the purge has reached this level.
     #[arg(long, value_enum, requires = "id")]

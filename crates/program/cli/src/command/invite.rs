@@ -6,10 +6,10 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::builder::RangedU64ValueParser;
 use http::Method;
-use manage::view::{Distributions, Invite, InviteRequest, Status};
+use manage::view::{Capabilities, Distributions, Invite, InviteRequest, Status};
 use model::{Distribution, NodeName, Region, Tiers};
 
-use crate::client::{Change, Globals, Retry};
+use crate::client::{Change, Globals, Retry, from_value};
 use terminal::output;
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -66,7 +66,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     );
     let change = Change::new(Method::POST, "/v1/invites").json(&wanted)?;
     let written = retry.writer(&globals.admin).send_repeatable(&change).await?;
-    let mut invite: Invite = serde_json::from_value(written.answer)?;
+    let mut invite: Invite = from_value(&written.answer)?;
     // Nodes before 0.5 send none.
     if invite.command.is_empty() {
         invite.command = format!("shoal serve --join {}", invite.token);
@@ -82,11 +82,17 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         false => format!("\nIt enters the region {}.", invite.region),
     });
     output::note(advice(&invite.addresses));
+    output::note("Once it has joined, `shoal service install` there makes it a service.");
     // Only advice is missing if this fails.
     if let Ok(Distributions { distributions, .. }) =
         globals.admin.get_documents("/v1/distributions", DEADLINE).await
     {
         distributions.iter().filter_map(|site| stranded(site)).for_each(output::note);
+    }
+    if let Ok(has) = globals.admin.get::<Capabilities>("/v1/capabilities", DEADLINE).await
+        && !has.edges_with_countries.is_empty()
+    {
+        output::note("The mesh uses a file of countries: set http.countries_file there too.");
     }
     if let Ok(status) = globals.admin.get("/v1/status", DEADLINE).await {
         single_voter(&status, &invite, tiers).into_iter().for_each(output::note);

@@ -4,7 +4,7 @@ use http::Method;
 use manage::view::{MoveRequest, Moved};
 use model::{NodeName, Region};
 
-use crate::client::{Change, Globals, Retry};
+use crate::client::{Change, Globals, Retry, from_value};
 
 /// Move a node to another region; it keeps serving, and keeps its cache.
 ///
@@ -27,7 +27,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let target = format!("/v1/nodes/{name}/region");
     let change = Change::new(Method::PUT, &target).json(&MoveRequest { region })?;
     let written = retry.writer(&globals.admin).send_repeatable(&change).await?;
-    let moved: Moved = serde_json::from_value(written.answer)?;
+    let moved: Moved = from_value(&written.answer)?;
     let Moved { node, region, previous_region } = &moved;
     globals.show(&moved, || match region == previous_region {
         true => format!("{node} is in {region} already\n"),

@@ -63,7 +63,7 @@ pub(crate) struct Arguments {
     )]
     paths: Vec<Item>,
     /// The site.
-    #[arg(short = 'd', long = "site", visible_alias = "distribution", value_name = "NAME")]
+    #[arg(short = 'd', long = "site", visible_alias = "distribution", value_name = "NAME|DOMAIN")]
     distribution: Option<DistributionName>,
     /// All responses with this tag (Surrogate-Key, Cache-Tag); can be repeated.
     #[arg(long = "tag", value_name = "TAG", value_parser = Tag::parse)]

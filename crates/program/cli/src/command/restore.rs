@@ -10,7 +10,7 @@ use model::limits::management::BULK_BYTES_MAX;
 use serde::Deserialize;
 use terminal::output;
 
-use crate::client::{Change, Globals, LARGE_TIMEOUT, Retry};
+use crate::client::{Change, Globals, LARGE_TIMEOUT, Retry, from_value};
 use crate::command::backup::{self, Passphrase};
 use crate::command::warnings;
 
@@ -55,7 +55,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         retry.writer(&globals.admin).send(&change).await?.answer
     };
     // An earlier run has left only its receipt.
-    let result: ResourcesReceipt = serde_json::from_value(answer.clone()).unwrap_or_default();
+    let result: ResourcesReceipt = from_value(&answer).unwrap_or_default();
     if !globals.json {
         warnings::print(&result.warnings);
     }
@@ -70,7 +70,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     })
 }
 
-fn read(file: &Path, passphrase: &str) -> anyhow::Result<Backup> {
+pub(super) fn read(file: &Path, passphrase: &str) -> anyhow::Result<Backup> {
     let content = text::read_bytes(file, BULK_BYTES_MAX)?;
     output::progress("decrypting");
     let json = encrypted::open_with_passphrase(passphrase, &content);

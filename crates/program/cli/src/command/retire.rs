@@ -40,12 +40,11 @@ pub(crate) struct Arguments {
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { name, rate_mbps, retry } = arguments;
     step(&name, HandOverRequest { dry_run: true, ..HandOverRequest::default() }, globals).await?;
-    let (_, ttl) = drain::begin(&name, &retry, globals).await?;
-    let drained_at = Instant::now();
+    let (_, drained) = drain::begin(&name, &retry, globals).await?;
     sleep(SETTLING).await;
     let done = hand_over(&name, rate_mbps * 1_000_000 / 8, globals).await;
     let done = done.with_context(|| format!("{name} is drained, and cannot go yet. Keep it running, and repeat the command or run `shoal undrain {name}`"))?;
-    drain::wait_for_resolvers(&name, ttl.saturating_sub(drained_at.elapsed().as_secs())).await;
+    drained.wait_for_resolvers(&name, globals).await?;
     // Only advice is missing if this fails.
     if let Ok(status) = globals.admin.get::<Status>("/v1/status", STATUS_TIMEOUT).await
         && !globals.json

@@ -15,7 +15,7 @@ use terminal::table::{Fit, Table};
 use terminal::units::grouped;
 use tokio::time::{Instant, sleep};
 
-use crate::client::{Change, Globals, Identity, Refused, Retry};
+use crate::client::{Change, Globals, Identity, Refused, Retry, from_value};
 use crate::command::when;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -93,8 +93,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         }
     };
     let answer = retry.writer(&globals.admin).send(&change).await?.answer;
-    let rollout =
-        serde_json::from_value::<RolloutReceipt>(answer.clone()).ok().and_then(|it| it.rollout);
+    let rollout = from_value::<RolloutReceipt>(&answer).ok().and_then(|it| it.rollout);
     let has_failed =
         is_promotion && rollout.as_ref().is_some_and(|it| it.state == RolloutState::RolledBack);
     let text =

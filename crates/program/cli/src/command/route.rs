@@ -20,7 +20,7 @@ pub(crate) struct Arguments {
     /// The viewer's address.
     viewer: IpAddr,
     /// The site that the viewer wants.
-    #[arg(long = "site", visible_alias = "distribution", value_name = "NAME")]
+    #[arg(long = "site", visible_alias = "distribution", value_name = "NAME|DOMAIN")]
     distribution: DistributionName,
 }
 

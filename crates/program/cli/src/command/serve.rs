@@ -3,22 +3,26 @@
 //! It prepares a data directory, runs the node that `shoal node` would run, and beside it writes
 //! the site through the node's own API, as any operator does.
 
+pub(crate) mod add_folder;
 mod preflight;
 mod setup;
-mod node_file;
+pub(super) mod node_file;
 mod flags;
 mod record;
 mod application;
 mod site;
 mod https;
 mod domains;
+mod hints;
+mod other_nodes;
+mod from_backup;
 
 use std::future::pending;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
-use folder::LocalOrigin;
+use folder::{Allowance, LocalOrigin};
 use model::{Host, Prefix, Region};
 use sitefile::Preset;
 use terminal::output;
@@ -26,18 +30,25 @@ use terminal::output;
 use crate::client::Globals;
 use crate::command::certificate_orders::DefaultAuthority;
 use crate::command::run_node;
+use from_backup::FromBackup;
 use node::advertise::Advertise;
 use node::config::Config;
 use node::enrol::DEFAULT_REGION;
 use node::logging::{self, LogLevel};
 use node::restart;
+pub(super) use other_nodes::shell_word;
+
+/// The data directory unless --data-dir names another.
+pub(super) const DEFAULT_DATA_DIR: &str = "shoal-data/node";
+/// The data directory of the service of systemd.
+pub(super) const SERVICE_DATA_DIR: &str = "/var/lib/shoal";
 
 /// Cache a site: one command on the first machine, and one on each further machine.
 ///
-/// The first start needs --origin, or --join to add this machine to a mesh. Flags are saved in
-/// DIR/node.toml, so later starts need none but --data-dir. A flag that is the same as at the last
-/// start does not undo an edit of that file, nor does the same --origin undo a change of the site.
-/// The site is called `site`; `shoal apply` can change it and add others.
+/// The first start needs --origin, --restore, or --join to add this machine to a mesh. Flags are
+/// saved in DIR/node.toml, so later starts need none but --data-dir. A flag that is the same as at
+/// the last start does not undo an edit of that file, nor does the same --origin undo a change of
+/// the site. The site is called `site`; `shoal apply` can change it and add others.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
@@ -45,6 +56,10 @@ pub(crate) struct Arguments {
     /// folder, such as ./dist.
     #[arg(long, value_name = "URL", conflicts_with = "join")]
     origin: Option<String>,
+    /// What the folder serves besides: a name that begins with a dot, such as .net, or a path outside
+    /// to which its links may lead; may be repeated.
+    #[arg(long, value_name = "NAME|PATH", conflicts_with = "join")]
+    allow: Vec<Allowance>,
     /// The site's domain; may be repeated. Orders a certificate, which accepts the CA's terms, and
     /// redirects to HTTPS. Also compresses, opens ports 80 and 443, and caches up to 10 GiB on disk.
     #[arg(long = "domain", value_name = "HOST", value_delimiter = ',', conflicts_with = "join")]
@@ -63,6 +78,13 @@ pub(crate) struct Arguments {
     /// input.
     #[arg(long, value_name = "TOKEN")]
     join: Option<String>,
+    /// Form a new mesh with the content of this file from `shoal backup`, after all nodes are lost.
+    #[arg(long, value_name = "FILE", requires = "passphrase_file")]
+    #[arg(conflicts_with_all = ["join", "domains", "preset", "purge_from"])]
+    restore: Option<PathBuf>,
+    /// File with the passphrase of that backup, on one line; `-` reads standard input.
+    #[arg(long, value_name = "FILE", requires = "restore")]
+    passphrase_file: Option<PathBuf>,
     /// Address for viewers [default: 127.0.0.1:8080, so only for this machine].
     #[arg(long, value_name = "ADDR")]
     http: Option<SocketAddr>,
@@ -95,7 +117,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     region: Option<Region>,
     /// Directory for certificates and the log.
-    #[arg(long, value_name = "DIR", default_value = "shoal-data/node")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_DATA_DIR)]
     data_dir: PathBuf,
 }
 
@@ -105,6 +127,7 @@ Examples:
   shoal serve --origin ./dist                           serves a folder instead
   shoal serve --domain shop.example                     the same node, for everybody, with HTTPS
   shoal serve --preset drupal --purge-from 127.0.0.1    the same, for Drupal on this machine
+  shoal service install                                 the same node, as a service of systemd
   shoal invite                                          on any node: prints the next command
   shoal serve --join TOKEN --http 80 --https 443        on another machine: joins the mesh
 A second node on the same machine needs ports and a directory of its own:
@@ -114,6 +137,14 @@ A second node on the same machine needs ports and a directory of its own:
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     arguments.origin.as_deref().map(site::read).transpose()?;
+    node::directory::ensure_not_moved(&arguments.data_dir)?;
+    if std::env::args_os()
+        .any(|it| it == "--admin" || it.as_encoded_bytes().starts_with(b"--admin="))
+    {
+        output::note(
+            "warning: --admin has no effect here: --admin-listen sets the node's admin address",
+        );
+    }
     if let Some(local) = arguments.origin.as_deref().and_then(LocalOrigin::parse) {
         // A node must start again while a build replaces its folder.
         let is_saved = node_file::read(&arguments.data_dir)
@@ -123,17 +154,22 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             "--origin: there is no folder {local}; a socket is written unix:PATH"
         );
         local
-            .protecting(std::slice::from_ref(&arguments.data_dir))
+            .limited(&arguments.allow, std::slice::from_ref(&arguments.data_dir))
             .context("--origin and --data-dir")?;
     }
-    let setup = prepare(&arguments, globals).await?;
     let data_dir = arguments.data_dir.clone();
+    let files = arguments.restore.as_ref().zip(arguments.passphrase_file.as_ref());
+    let backup = files.map(|(file, passphrase)| FromBackup::read(file, passphrase, &data_dir));
+    let backup = backup.transpose()?.flatten();
+    let setup = prepare(&arguments, globals).await?;
+    other_nodes::remember(&data_dir);
     let last = record::Record::read(&data_dir)?;
     site::record(arguments.origin.as_deref(), &data_dir)?;
     application::record(arguments.preset, &arguments.purge_from, &arguments.domains, &data_dir)?;
     let save = || {
         let mut given = node_arguments(&arguments, globals);
-        if !arguments.domains.is_empty() && last.application.domains.is_empty() {
+        let is_first_domain = !arguments.domains.is_empty() && last.application.domains.is_empty();
+        if is_first_domain || backup.as_ref().is_some_and(FromBackup::is_public) {
             domains::imply(&mut given, &data_dir)?;
         }
         let drops_folder = arguments.origin.is_some() && given.local_origin.is_none();
@@ -145,7 +181,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         setup::check_region(config, arguments.region.as_ref());
         site::Guide::of(config, setup, arguments.origin, arguments.authority)
     };
-    let ended = run_guided(saved.arguments.clone(), guide, &mut is_ready).await;
+    let ended = run_guided(saved.arguments.clone(), guide, backup, &mut is_ready).await;
     // A port that is taken, say, must not break the next start.
     if ended.as_ref().is_err_and(|error| !is_ready && !restart::is_asked(error))
         && let Err(error) = saved.undo(&data_dir).and_then(|()| last.restore(&data_dir))
@@ -159,6 +195,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 async fn run_guided(
     arguments: run_node::Arguments,
     guide: impl FnOnce(&Config) -> site::Guide,
+    backup: Option<FromBackup>,
     is_ready: &mut bool,
 ) -> anyhow::Result<()> {
     let config = Config::load(arguments)?;
@@ -167,14 +204,14 @@ async fn run_guided(
     let guided = async {
         guide.wait_until_ready().await;
         *is_ready = true;
-        guide.run().await;
+        guide.run(backup).await?;
         pending().await
     };
     // The node comes first: if another one has its admin port, it fails before that one is asked.
     tokio::select! {
         biased;
         ended = node::run(config) => ended,
-        never = guided => never,
+        failed = guided => failed,
     }
 }
 
@@ -183,6 +220,9 @@ fn node_arguments(arguments: &Arguments, globals: &Globals) -> run_node::Argumen
     let resolve = |address| node::families::resolve(address, &arguments.data_dir);
     run_node::Arguments {
         local_origin: local.map(|it| (site::NAME.into(), it.to_string())),
+        local_origin_allow: Some(Vec::from_iter(arguments.allow.iter().map(Allowance::to_string)))
+            .filter(|all| !all.is_empty())
+            .map(|all| (site::NAME.into(), all)),
         config: Some(node_file::path(&arguments.data_dir)),
         data_dir: Some(arguments.data_dir.clone()),
         http: arguments.http.map(resolve),
@@ -200,12 +240,17 @@ fn node_arguments(arguments: &Arguments, globals: &Globals) -> run_node::Argumen
 }
 
 async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<setup::Setup> {
-    let Arguments { origin, join, region, data_dir, .. } = arguments;
+    let Arguments { origin, join, region, data_dir, restore, .. } = arguments;
     if let Some(token) = join.as_ref().filter(|_| !restart::has_happened()) {
         let config = || preflight::config(node_arguments(arguments, globals));
         return setup::join(data_dir, &setup::read_token(token)?, region.clone(), config).await;
     }
     if setup::known(data_dir)?.is_some() {
+        ensure!(
+            restore.is_some() || record::Record::read(data_dir)?.is_restored != Some(false),
+            "the backup is not restored yet: repeat the command with --restore, or delete {}",
+            data_dir.display()
+        );
         return Ok(setup::Setup::Known);
     }
     ensure!(
@@ -213,12 +258,19 @@ async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<set
         "--seed is for a node that is in a mesh, and {} has none: join with --join TOKEN",
         data_dir.display()
     );
-    if origin.is_none() {
+    if origin.is_none() && restore.is_none() {
+        other_nodes::print(data_dir);
         bail!(
             "nothing to serve yet: give the site with --origin localhost:3000 or a folder, or join \
              a mesh with --join TOKEN (`shoal invite` on one of its nodes prints the token)"
         );
     }
+    if restore.is_some() {
+        node::directory::create_marked(data_dir)?;
+        record::Record::update(data_dir, |record| record.is_restored = Some(false))?;
+    }
     setup::form(data_dir, &region.clone().map_or_else(|| DEFAULT_REGION.parse(), Ok)?)?;
+    output::note(format!("formed a new mesh in {}", data_dir.canonicalize()?.display()));
+    other_nodes::print(data_dir);
     Ok(setup::Setup::Formed)
 }

@@ -14,7 +14,7 @@ use model::rollout::Signal;
 use serde::Serialize;
 
 use super::rollout::Shown;
-use crate::client::{Change, Globals, Writer};
+use crate::client::{Change, Globals, Writer, from_value};
 use rehearsal::Rehearsed;
 
 /// Neither a rehearsal nor a stage lasts longer.
@@ -89,8 +89,7 @@ impl Staged {
         if self.rollout && outcome.exit_code() == 0 {
             let request = RolloutRequest { candidate, plan };
             let change = Change::new(Method::POST, "/v1/rollouts").json(&request)?;
-            let receipt =
-                serde_json::from_value::<RolloutReceipt>(writer.send(&change).await?.answer);
+            let receipt = from_value::<RolloutReceipt>(&writer.send(&change).await?.answer);
             (outcome.rollout, outcome.is_started) = (receipt.ok().and_then(|it| it.rollout), true);
         }
         Ok(outcome)

@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
-use manage::view::{Canary, NodeRole, NodeStatus, Origins, ServedByTier, Status, Traffic};
+use manage::view::{
+    Canary, Capabilities, NodeRole, NodeStatus, Origins, ServedByTier, Status, Traffic,
+};
 use model::sort;
 
 use crate::client::Globals;
-use crate::command::{cache, top, when};
+use crate::command::{top, when};
 use node::host::Machine;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Fit, Left, Right, Table, truncate};
@@ -71,17 +73,19 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     }
 }
 
-/// What is wrong besides dead nodes, and the tunnels, a line each. A mesh that is not ready cannot say it.
+/// What is wrong besides dead nodes, the tunnels and the DNS records, a line each. A mesh that is not
+/// ready cannot say it.
 async fn troubles(globals: &Globals) -> String {
     let traffic = globals.admin.get("/v1/traffic?minutes=5&by=errors", DEADLINE);
-    let (traffic, disks, tunnels) =
-        tokio::join!(traffic, cache::failing_disks(globals), super::tunnel::summary(globals));
-    let Ok(Traffic { troubles, .. }) = traffic else { return disks };
-    troubles
-        .iter()
-        .map(|trouble| top::sentence(trouble, Machine.since_1970()))
-        .chain([disks, tunnels])
-        .collect()
+    let has = globals.admin.get::<Capabilities>("/v1/capabilities", DEADLINE);
+    let (traffic, tunnels, dns, has) =
+        tokio::join!(traffic, super::tunnel::summary(globals), super::dns::summary(globals), has);
+    let Ok(Traffic { troubles, .. }) = traffic else { return String::new() };
+    // With a site that needs countries, it is one of the problems.
+    let is_problem = troubles.iter().any(|it| it.what.contains("http.countries_file"));
+    let countries = has.ok().filter(|_| !is_problem).and_then(|it| it.countries_warning());
+    let countries = countries.map(|it| it + "\n").unwrap_or_default();
+    top::sentences(&troubles, Machine.since_1970()) + &countries + &tunnels + &dns
 }
 
 fn table(status: &Status) -> String {

@@ -30,8 +30,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "PATTERN")]
     path: Option<String>,
     /// Only those of this site.
-    #[arg(long, alias = "distribution", value_name = "NAME")]
-    site: Option<String>,
+    #[arg(long, alias = "distribution", value_name = "NAME|DOMAIN")]
+    site: Option<model::DistributionName>,
     /// Only those from this address or prefix.
     #[arg(long)]
     address: Option<String>,
@@ -55,7 +55,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         ("status", status),
         ("slower_ms", slower.map(|slower| slower.as_millis().to_string())),
         ("path", path),
-        ("distribution", site),
+        ("distribution", site.map(|it| it.to_string())),
         ("address", address),
         ("rule", rule),
         ("minutes", last.map(|it| it.to_string())),

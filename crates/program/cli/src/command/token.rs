@@ -10,7 +10,7 @@ use model::{DefinitionName, DistributionName, MeshSettings, Right, TokenSecret, 
 use terminal::output;
 use terminal::table::{Fit, Table};
 
-use crate::client::{Change, Globals, Retry};
+use crate::client::{Change, Globals, Retry, from_value};
 use crate::command::{warnings, when};
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -56,7 +56,7 @@ struct Create {
     #[arg(long, value_name = "RIGHTS", value_delimiter = ',', required = true)]
     can: Vec<Right>,
     /// Limit it to this site; may be repeated. By default it is for the whole mesh.
-    #[arg(long = "site", visible_alias = "distribution", value_name = "NAME")]
+    #[arg(long = "site", visible_alias = "distribution", value_name = "NAME|DOMAIN")]
     #[arg(value_delimiter = ',')]
     distribution: Vec<DistributionName>,
     /// How long it is valid, such as 90d. By default, as long as the token that creates it.
@@ -125,7 +125,7 @@ async fn create(arguments: Create, globals: &Globals) -> anyhow::Result<()> {
         !written.is_earlier,
         "the secret is shown only once: run `shoal token revoke {name}`, and create it again"
     );
-    let created: CreatedToken = serde_json::from_value(written.answer.clone())?;
+    let created: CreatedToken = from_value(&written.answer)?;
     if let Some(key) = &request.access_key {
         warnings::print(&created.warnings);
         let [_, can, scope, ..] = row(&created.token);

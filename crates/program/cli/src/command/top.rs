@@ -25,6 +25,7 @@ const ROOM: (usize, usize) = (40, 100);
 /// Regions that are shown; the others are in the first line.
 const REGIONS_MAX: usize = 8;
 const RULES_MAX: usize = 8;
+const TROUBLES_MAX: usize = 12;
 /// The width of names.
 const NAME: usize = 16;
 const COLUMNS: [(&str, Column); 8] = [
@@ -51,7 +52,7 @@ pub(crate) struct Arguments {
     #[arg(long, visible_alias = "since", value_name = "TIME", default_value = "5m", value_parser = |given: &str| when::minutes(given, HISTORY_DAYS))]
     last: u32,
     /// Only this site.
-    #[arg(long, alias = "distribution", value_name = "NAME")]
+    #[arg(long, alias = "distribution", value_name = "NAME|DOMAIN")]
     site: Option<DistributionName>,
 }
 
@@ -150,7 +151,8 @@ impl Display for Screen<'_> {
         if troubles.is_empty() {
             writeln!(f, "{}", paint(GOOD, "Nothing is wrong."))?;
         }
-        troubles.iter().try_for_each(|trouble| f.write_str(&sentence(trouble, self.now)))?;
+        let wrong = sentences(troubles, self.now);
+        f.write_str(&wrong)?;
         if let Some(SettingChange { at, what }) = changes.last() {
             let ago = when::ago(Duration::from_secs(*at), self.now);
             let line = truncate(&format!("Last change, {ago}: {what}"), columns);
@@ -164,7 +166,8 @@ impl Display for Screen<'_> {
         gaps.iter().for_each(|gap| table.line(paint(DIM, gap)));
         let mut ranking = Table::new([(&*self.by.name().to_uppercase(), Right(11)), ("URL", Fit)]);
         // The lines above, those about more URLs and silent nodes, and the one where the cursor is.
-        let used = troubles.len().max(1) + changes.len().min(1) + shown.len() + gaps.len() + 8;
+        let used =
+            wrong.lines().count().max(1) + changes.len().min(1) + shown.len() + gaps.len() + 8;
         let rules = self.rules();
         let room = lines.saturating_sub(used + rules.lines().count()).max(3);
         for url in urls.iter().take(room) {
@@ -209,13 +212,23 @@ impl Screen<'_> {
     }
 }
 
-/// What is wrong, and since when, as a line.
-pub(super) fn sentence(trouble: &Trouble, now: Duration) -> String {
-    let what = paint(BAD, capital(&trouble.what));
-    let Some(since) = trouble.since.map(Duration::from_secs) else { return format!("{what}\n") };
-    let (date, ago) = (when::date(since), when::ago(since, now));
-    let time = date.rsplit(' ').next().unwrap_or_default();
-    format!("{what} since {time} UTC, {ago}\n")
+/// The first `troubles`, each on a line with its beginning, and with its detail on another.
+pub(super) fn sentences(troubles: &[Trouble], now: Duration) -> String {
+    let mut text = String::new();
+    for trouble in troubles.iter().take(TROUBLES_MAX) {
+        text += &paint(BAD, capital(&trouble.what));
+        if let Some(since) = trouble.since.map(Duration::from_secs) {
+            let date = when::date(since);
+            let time = date.rsplit(' ').next().unwrap_or_default();
+            text += &format!(" since {time} UTC, {}", when::ago(since, now));
+        }
+        text.extend(trouble.detail.iter().map(|it| format!("\n  {}", output::inline(it))));
+        text.push('\n');
+    }
+    if let more @ 1.. = troubles.len().saturating_sub(TROUBLES_MAX) {
+        text += &format!("{more} more problems are not shown: `shoal top --json` has all\n");
+    }
+    text
 }
 
 /// The shields of one region send requests for viewers of all, so only the mesh has their share.
@@ -279,9 +292,10 @@ mod tests {
         let url = |at| HeavyUrl { url: format!("shop.example/{at}{}", "x".repeat(99)), count: 7 };
         let traffic = Traffic {
             troubles: vec![Trouble {
-                id: String::new(),
                 what: "the origin web of shop fails".into(),
                 since: Some(60),
+                detail: Some("9 of 10 requests failed".into()),
+                ..Trouble::default()
             }],
             changes: vec![SettingChange { at: 120, what: "site shop".into() }],
             mesh: volume(""),
@@ -296,6 +310,7 @@ mod tests {
             plain(&Screen { traffic: &traffic, by: By::Misses, room: (24, 80), now }.to_string());
         let expect = "\
 The origin web of shop fails since 00:01:00 UTC, 4 min ago
+  9 of 10 requests failed
 Last change, 3 min ago: site shop
 
                     REQUESTS   ERRORS     SLOW   HITS  ORIGIN      P50      P95

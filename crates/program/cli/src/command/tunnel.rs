@@ -15,8 +15,11 @@ use terminal::output::{self, BAD, paint};
 use terminal::table::{Fit, Right, Table};
 use terminal::units::count;
 
-use crate::client::{Change, Globals, Retry};
+use crate::client::{Change, Globals, Retry, from_value};
 use crate::command::{warnings, when};
+
+pub(super) use connector::read_token;
+pub(super) use target::Target;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
@@ -41,7 +44,7 @@ enum What {
         /// Its name in tunnel://NAME.
         name: DefinitionName,
         /// A site that may use it; may be repeated.
-        #[arg(long = "site", value_name = "NAME", value_delimiter = ',', required = true)]
+        #[arg(long = "site", value_name = "NAME|DOMAIN", value_delimiter = ',', required = true)]
         sites: Vec<DistributionName>,
         #[command(flatten)]
         retry: Retry,
@@ -121,7 +124,7 @@ async fn create(
     if globals.json {
         return globals.show(&written.answer, String::new);
     }
-    let created: CreatedTunnel = serde_json::from_value(written.answer)?;
+    let created: CreatedTunnel = from_value(&written.answer)?;
     warnings::print(&created.warnings);
     output::note("On the machine beside the origin, with its address after --to:\n");
     output::line(format!("shoal tunnel run {} --to localhost:3000", created.token));
@@ -133,7 +136,8 @@ async fn create(
         false => format!("It must reach UDP {}.", created.addresses.join(" or ")),
     };
     output::note(format!(
-        "\nThe token is shown only now. {reach}\nIn the site, write: origin = \"tunnel://{name}\""
+        "\nThe token is shown only now. {reach}\nTo run the connector as a service, write `shoal service \
+         install --tunnel` instead of `shoal tunnel run`.\nIn the site, write: origin = \"tunnel://{name}\""
     ));
     Ok(())
 }

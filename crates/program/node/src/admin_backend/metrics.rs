@@ -54,9 +54,14 @@ pub(super) fn encode(node: &Backend) -> String {
     for (name, Calls { calls, failures, .. }) in journal.function_calls() {
         metrics.observe_function(&name, calls, failures);
     }
-    let mut expiries = node.services.certificate_files.expiries();
-    expiries.extend(node.services.manager.get().into_iter().flat_map(manage::Manager::expiries));
-    metrics.observe_sites(journal.history.by_site(), expiries);
+    let manager = node.services.manager.get();
+    let mut lifetimes = node.services.certificate_files.lifetimes();
+    lifetimes.extend(manager.into_iter().flat_map(manage::Manager::lifetimes));
+    metrics.observe_sites(
+        journal.history.by_site(),
+        lifetimes.into_iter().map(|it| it.expiry).collect(),
+        manager.map(manage::Manager::last_problems).unwrap_or_default(),
+    );
     metrics.observe_rules(journal.access_logs.traffic().rules_total());
     metrics.observe_origins(journal.origins.readings(world, Machine.now()));
     let state = follow.replica.state();

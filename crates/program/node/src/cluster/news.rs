@@ -4,7 +4,7 @@
 //! Each change is one line, logged once it has lasted for a moment, so that brief changes are not
 //! reported. Nothing is decided here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ const SILENCE: Duration = Duration::from_secs(6);
 /// Logs changes for as long as the node runs.
 pub(crate) async fn tell(follow: Arc<Follow>, neighbours: Arc<Neighbours>, me: NodeName) {
     let (mut lease, mut leads) = (News::new(false), News::new(None));
-    let mut others: BTreeMap<NodeName, News<bool>> = BTreeMap::new();
+    let mut others: HashMap<NodeName, News<bool>> = HashMap::new();
     let mut had_lease = false;
     loop {
         tokio::time::sleep(LOOK_EVERY).await;

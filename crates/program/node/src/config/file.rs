@@ -74,6 +74,10 @@ pub(super) struct File {
     /// `app = "unix:/run/app.sock"`. Only that site reaches one, as the origin `local://SITE`.
     #[serde(default)]
     pub(super) local_origins: BTreeMap<String, String>,
+    /// What the folder of a site serves besides, such as `docs = [".net", "/srv/uploads"]`: names
+    /// that begin with a dot, and places outside to which its links may lead.
+    #[serde(default)]
+    pub(super) local_origins_allow: BTreeMap<String, Vec<String>>,
     /// Traffic between nodes, and leases.
     #[serde(default)]
     pub(super) mesh: MeshTable,

@@ -69,6 +69,9 @@ pub struct Flags {
     /// The site and the path of `shoal serve --origin`, if that is a folder or socket.
     #[arg(skip)]
     pub local_origin: Option<(String, String)>,
+    /// The site and the values of `shoal serve --allow`.
+    #[arg(skip)]
+    pub local_origin_allow: Option<(String, Vec<String>)>,
     /// UDP address for peers [default: 7400].
     #[arg(long, env = "SHOAL_LISTEN", value_name = "ADDR")]
     pub listen: Option<SocketAddr>,
@@ -93,6 +96,9 @@ pub struct Flags {
     /// Disk space for the cache, in GiB, in DATA_DIR/cache [default: none].
     #[arg(long, visible_alias = "disk", env = "SHOAL_DISK_GIB", value_name = "GIB")]
     pub disk_gib: Option<f64>,
+    /// Program for DNS providers of the kind `program` [default: none].
+    #[arg(long, env = "SHOAL_DNS_PROGRAM", value_name = "FILE")]
+    pub dns_program: Option<PathBuf>,
     /// Distance between voters [default: wan].
     #[arg(long, env = "SHOAL_RAFT_DISTANCE", value_enum)]
     pub raft_distance: Option<Distance>,

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use anyhow::Context;
-use folder::LocalOrigin;
+use anyhow::{Context, anyhow, bail};
+use folder::{Allowance, LocalOrigin};
 use model::DistributionName;
 
 use super::Config;
@@ -13,6 +13,7 @@ use super::Config;
 /// `file` is the node's file.
 pub(super) fn read(
     given: BTreeMap<String, String>,
+    allowed: &BTreeMap<String, Vec<String>>,
     config: &Config,
     file: Option<PathBuf>,
 ) -> anyhow::Result<BTreeMap<String, LocalOrigin>> {
@@ -41,11 +42,18 @@ pub(super) fn read(
         .chain(files.into_iter().flatten())
         .chain(stored);
     let private = Vec::from_iter(private.cloned());
+    if let Some(site) = allowed.keys().find(|site| !given.contains_key(*site)) {
+        bail!("local_origins_allow.{site}: [local_origins] has no folder for this site");
+    }
     let read = |site: &str, path: &str| {
         site.parse::<DistributionName>()?;
         let origin = LocalOrigin::parse(path)
             .context("expected a path that begins with / or ., or unix:PATH")?;
-        anyhow::Ok(origin.protecting(&private)?)
+        let parse = |it: &String| {
+            it.parse().map_err(|expected| anyhow!("local_origins_allow: \"{it}\": {expected}"))
+        };
+        let allowed = allowed.get(site).into_iter().flatten().map(parse);
+        anyhow::Ok(origin.limited(&allowed.collect::<Result<Vec<Allowance>, _>>()?, &private)?)
     };
     given
         .iter()

@@ -2,6 +2,7 @@
 //! this node tells them.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 use dns::Zone;
@@ -26,6 +27,10 @@ pub(super) struct RoutingTable {
     /// Weights of the costs by which edges are ranked. Default: `{ as_path = 0.3, latency = 0.4,
     /// capacity = 0.2, health = 0.1 }`.
     weights: Option<WeightsTable>,
+    /// Program that reads and writes the records of a `[[dns_provider]]` of the kind `program`. Every
+    /// regional and shield needs it.
+    #[schema(value_type = Option<String>)]
+    pub(super) dns_program: Option<PathBuf>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]

@@ -5,12 +5,66 @@ use std::fs::{self, DirBuilder, File};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use model::Instance;
 
 const FILE: &str = "instance";
+/// The file that names the place to which `shoal service install` moves the directory.
+pub const MOVED: &str = "moved";
+
+/// All that nodes and `shoal serve` keep in a data directory.
+const ENTRIES: [&str; 27] = [
+    ".shoal-data",
+    ".writable",
+    "access-keys",
+    "acme-directory",
+    "addresses.toml",
+    "audit-position",
+    "authority",
+    "cache",
+    "dns-credentials",
+    "dual-stack",
+    "edge.key",
+    "history",
+    "incidents.json",
+    FILE,
+    "localhost.pem",
+    "logs",
+    "lost",
+    "member.toml",
+    MOVED,
+    "new.key",
+    "node.toml",
+    "raft",
+    "raft.format-1",
+    "raft.migrating",
+    "serve.json",
+    "tls",
+    "used-token",
+];
+
+/// Whether Shoal has made the entry `name` of a data directory, or a draft of one.
+pub fn is_own(name: &str) -> bool {
+    ENTRIES.contains(&name.trim_end_matches(".new").trim_end_matches(".partial"))
+}
+
+/// Whether Shoal has made `file`, which is given relative to a data directory. Only in the directories
+/// whose names people use too does more than its first part count.
+pub fn is_own_file(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let has_prefix = |prefixes: &[&str]| prefixes.iter().any(|it| name.starts_with(it));
+    match file.iter().next().and_then(|first| first.to_str()) {
+        _ if has_prefix(&[".shoal-", ".writable"]) => true,
+        Some("cache") => name == "objects",
+        Some("history") => ["traffic", "requests"]
+            .iter()
+            .any(|it| has_prefix(&[&format!("{it}.sqlite"), &format!("{it}.damaged")])),
+        Some("logs") => telemetry::is_access_log(file),
+        first => first.is_some_and(is_own),
+    }
+}
 
 /// Creates `directory` if it is missing, and checks that it can be written.
 pub fn create(directory: &Path) -> anyhow::Result<()> {
@@ -23,9 +77,35 @@ pub fn create(directory: &Path) -> anyhow::Result<()> {
 
 /// The same for a node's data directory, which is marked so that no folder origin serves it.
 pub fn create_marked(directory: &Path) -> anyhow::Result<()> {
+    ensure_not_moved(directory)?;
     create(directory)?;
     mark(directory, folder::DATA_MARKER);
     Ok(())
+}
+
+/// Where a move to `target` puts its copy together.
+pub fn staging(target: &Path) -> PathBuf {
+    target.with_added_extension("moving")
+}
+
+/// Where the node of `directory` is now, if it has moved. Until the staging directory has been
+/// renamed, the move may still fail, and the node is here.
+pub fn moved_to(directory: &Path) -> Option<PathBuf> {
+    let target =
+        PathBuf::from(fs::read_to_string(directory.join(MOVED)).ok()?.trim_end_matches('\n'));
+    (!staging(&target).exists()).then_some(target)
+}
+
+/// Two copies of a node must never run.
+pub fn ensure_not_moved(directory: &Path) -> anyhow::Result<()> {
+    let Some(target) = moved_to(directory) else { return Ok(()) };
+    bail!(
+        "the node of {place} has moved to {}, for the service: `sudo systemctl start shoal` starts \
+         it, and `shoal service install` finishes an interrupted move. If the service is gone, or for a \
+         new node, delete {place}",
+        target.display(),
+        place = directory.display()
+    )
 }
 
 /// Leaves the empty file `marker` in `directory`. A node must start on a full disk too.

@@ -89,8 +89,14 @@ pub(crate) fn start(
         endless(vault::keep(services.vault.clone()).boxed());
         let hook = config.dns_hook.clone();
         endless(
-            orders::keep(follow.clone(), services.vault.clone(), hook, config.data_dir.clone())
-                .boxed(),
+            orders::keep(
+                follow.clone(),
+                services.nodes.clone(),
+                services.vault.clone(),
+                hook,
+                config.data_dir.clone(),
+            )
+            .boxed(),
         );
     }
     endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
@@ -101,6 +107,7 @@ pub(crate) fn start(
     endless(offload::run(serve::upkeep(world.clone())).boxed());
     endless(news::log_outliers(world.outliers.clone()).boxed());
     endless(crate::serving::shields::keep(follow.clone(), services.relay.clone()).boxed());
+    endless(services.dns_records.clone().keep().boxed());
     endless(services.relay.clone().end_pauses().boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(replica.clone()).boxed());

@@ -10,12 +10,14 @@ use tokio::sync::watch;
 
 use crate::config::{Config, Effect};
 use crate::lifecycle::check::Files;
+use crate::mesh::relay::LocalOrigins;
 use crate::pki::certificates::Supply;
 use crate::serving::countries::Atlas;
 use crate::serving::journal::Journal;
 use crate::system::logging;
 
-/// The keys that [`Reloader::apply`] puts into effect. All others need a restart.
+/// The keys that [`Reloader::apply`] puts into effect, besides those of folders. All others need a
+/// restart.
 const RELOADABLE: [&str; 9] = [
     "admin.token_file",
     "http.connections_per_viewer_max",
@@ -40,6 +42,7 @@ pub(crate) struct Reloader {
     pub(crate) countries: Arc<Atlas>,
     pub(crate) journal: Arc<Journal>,
     pub(crate) certificate_files: Arc<crate::pki::expiring_files::ExpiringFiles>,
+    pub(crate) local_origins: Arc<LocalOrigins>,
     pub(crate) is_edge: bool,
 }
 
@@ -63,6 +66,7 @@ impl Reloader {
         self.viewers
             .send_modify(|viewers| *viewers = config.viewer_settings(viewers.limits.connections));
         self.certificate_files.reload(config);
+        self.local_origins.replace(&config.local_origins);
         self.countries.replace(&files.countries);
         let lacks_countries = self.is_edge && config.countries_file.is_none();
         self.journal.lacks_countries.store(lacks_countries, Ordering::Relaxed);
@@ -81,11 +85,14 @@ impl Reloader {
             Some(("tracing", _)) if self.started.tracing.is_none() || config.tracing.is_none() => {
                 false
             }
+            Some(("local_origins" | "local_origins_allow", _)) => true,
             Some(_) | None => RELOADABLE.contains(&key),
         };
+        // Not even its own user can read the working directory of a process with capabilities.
+        let file = config.source.file().and_then(|file| std::path::absolute(file).ok());
         let mut reloaded = Reloaded {
             node: self.started.name.to_string(),
-            file: config.source.file().map(|file| file.display().to_string()),
+            file: file.map(|file| file.display().to_string()),
             ..Reloaded::default()
         };
         for (key, effect) in config.changes_since(&self.started) {

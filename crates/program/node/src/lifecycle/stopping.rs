@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use gateway::Shutdown;
 use offload::spawn_blocking;
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::foundation::Foundation;
@@ -109,8 +109,7 @@ impl Servers {
     async fn stop(mut self, stop: Stop, control: &Control, services: &Services) {
         let Services { peer_drain, relay, viewer_settings, .. } = services;
         let drain = viewer_settings.borrow().limits.drain;
-        let began = Instant::now();
-        let deadline = began + drain;
+        let mut began = Instant::now();
         let will_return = stop != Stop::Close;
         tracing::info!(
             "{}",
@@ -121,9 +120,14 @@ impl Servers {
         );
         // Peers come first, and viewers are served meanwhile. A peer gets most bodies elsewhere too,
         // so no supervisor's timeout is spent on them.
+        peer_drain.begin_stop();
         if will_return {
             drop(timeout(drain / 2, peer_drain.responses.present_ended()).await);
+            // A relayed request has no other way, so it gets the whole time. Viewers keep a third.
+            drop(timeout_at(began + drain, peer_drain.requests.present_ended()).await);
+            began += began.elapsed().saturating_sub(drain * 2 / 3);
         }
+        let deadline = began + drain;
         peer_drain.close_connections(relay, will_return, deadline).await;
         let spent = Duration::from_secs(began.elapsed().as_secs());
         let left = drain.saturating_sub(spent).max(VIEWERS_DRAIN_MIN).min(drain);
@@ -141,7 +145,10 @@ impl Servers {
         }
         match will_return {
             true => drop(timeout(ADMIN_HANDOVER, self.operators).await),
-            false => drop(self.operators.await),
+            false => {
+                drop(timeout_at(deadline, peer_drain.requests.present_ended()).await);
+                drop(self.operators.await);
+            }
         }
     }
 }

@@ -52,7 +52,7 @@ pub(crate) struct Connectors {
     nodes: Arc<dyn Nodes>,
     held: Mutex<Vec<Arc<Connector>>>,
     /// Until when each counts.
-    announced: Mutex<BTreeMap<Announce, Moment>>,
+    announced: Mutex<Vec<(Announce, Moment)>>,
 }
 
 /// Lists a connector until it is dropped.
@@ -193,8 +193,8 @@ impl Connectors {
     pub(crate) fn note(&self, announce: Announce) {
         let now = Machine.now();
         let mut announced = lock(&self.announced);
-        announced.retain(|_, until| now < *until);
-        announced.insert(announce, now.plus(ANNOUNCED));
+        announced.retain(|(known, until)| now < *until && *known != announce);
+        announced.push((announce, now.plus(ANNOUNCED)));
     }
 
     /// The other nodes that have just announced a connector of `tunnel`.
@@ -202,7 +202,7 @@ impl Connectors {
         let now = Machine.now();
         let counts = |it: &Announce| it.tunnel.as_str() == tunnel && it.node != self.me;
         let announced = lock(&self.announced);
-        let recent = announced.iter().filter(|(it, until)| now < **until && counts(it));
+        let recent = announced.iter().filter(|(it, until)| now < *until && counts(it));
         recent.map(|(it, _)| it.node.clone()).collect_tree()
     }
 

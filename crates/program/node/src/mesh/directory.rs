@@ -1,7 +1,7 @@
 //! The addresses of peers, from the roster and from their own connections, and which peers are
 //! accepted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
@@ -19,7 +19,7 @@ use crate::system::own_address::OwnAddress;
 /// Finds addresses by name, and knows the certificates that were seen.
 pub(crate) struct Directory {
     replica: Arc<Replica>,
-    heard: Mutex<BTreeMap<NodeName, Heard>>,
+    heard: Mutex<HashMap<NodeName, Heard>>,
     addresses: RwLock<Addresses>,
     neighbours: OnceLock<Arc<Neighbours>>,
     own_address: Mutex<Option<OwnAddress>>,
@@ -141,7 +141,7 @@ impl Directory {
         self.heard().get(name).map(|heard| heard.issued)
     }
 
-    fn heard(&self) -> MutexGuard<'_, BTreeMap<NodeName, Heard>> {
+    fn heard(&self) -> MutexGuard<'_, HashMap<NodeName, Heard>> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

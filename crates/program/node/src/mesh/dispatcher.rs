@@ -23,12 +23,13 @@ use wire::enrol::{Enrolment, Issued, Short};
 use wire::hello::Kind;
 use wire::limits::LimitMessage;
 use wire::members::MEMBERS_PROTOCOL;
+use wire::origins::ReportLoad;
 use wire::query::{Query, Request};
 use wire::regions::{Locate, Location, RegionsDigest};
 
 use crate::mesh::directory::Directory;
 use crate::mesh::peer_drain::PeerDrain;
-use crate::mesh::relay::Relay;
+use crate::mesh::relay::{Relay, requests};
 use crate::mesh::{commands, exchange, observation};
 use crate::pki::certify::{Certifier, enrolment};
 
@@ -97,7 +98,13 @@ impl Service for Dispatcher {
             Kind::Raft if from.introduction.is_none() && !has_joined() => Err(starting()),
             // Or a node that joins would wait here, and not try its other seeds.
             Kind::Follow | Kind::Submit if self.replica.state().mesh().is_none() => Err(starting()),
+            // Only a refusal tells the peer that its write may take another way.
+            Kind::Relay if self.parts()?.peer_drain.is_stopping() => {
+                Err(Refused("this node is stopping".into()))
+            }
             Kind::Raft
+            | Kind::Relay
+            | Kind::Detour
             | Kind::Ask
             | Kind::Exchange
             | Kind::Dial
@@ -149,7 +156,8 @@ impl Service for Dispatcher {
             },
             Kind::Query => {
                 // Viewers wait for these, and they are many and small.
-                let is_quick = Request::decode(&request).is_ok_and(|it| it.0 == LimitMessage::NAME);
+                let is_quick = Request::decode(&request)
+                    .is_ok_and(|(name, _)| [LimitMessage::NAME, ReportLoad::NAME].contains(&name));
                 let answer = async move { query(parts?.as_ref(), &from, &request).await }.boxed();
                 if is_quick { answer } else { offload::run(answer).boxed() }
             }
@@ -158,9 +166,13 @@ impl Service for Dispatcher {
                 response.map_err(|error| Refused(error.to_string()))
             }
             .boxed(),
-            Kind::Gossip | Kind::Follow | Kind::Exchange | Kind::Dial | Kind::Transfer => {
-                async { Err(Refused("that is not a call".into())) }.boxed()
-            }
+            Kind::Gossip
+            | Kind::Follow
+            | Kind::Exchange
+            | Kind::Dial
+            | Kind::Transfer
+            | Kind::Relay
+            | Kind::Detour => async { Err(Refused("that is not a call".into())) }.boxed(),
         }
     }
 
@@ -185,6 +197,15 @@ impl Service for Dispatcher {
                 let answer =
                     async move { parts.relay.answer(&parts.origins, &from.name, channel).await };
                 answer.map(|()| drop(open)).boxed()
+            }
+            Some(parts) if kind == Kind::Detour => {
+                let relay = parts.relay.clone();
+                let open = parts.peer_drain.connections.open();
+                async move { relay.answer_detour(channel).await }.map(|()| drop(open)).boxed()
+            }
+            Some(parts) if kind == Kind::Relay => {
+                let open = parts.peer_drain.requests.open();
+                requests::answer(parts.world.clone(), channel).map(|()| drop(open)).boxed()
             }
             Some(_) | None => async {}.boxed(),
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use bytes::Bytes;
 use follow::nodes::Nodes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, poll, stream};
@@ -14,15 +15,18 @@ use gateway::Interims;
 use model::NodeName;
 use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
 use model::test_switches::scaled;
-use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError};
+use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError, RelayFrames};
 use serve::{Outliers, PeerMeter, World};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::codec;
 use wire::exchange::{Answer, Hint, Mode, Opening, Question};
-use wire::hello::Kind;
+use wire::hello::{Kind, Lane};
 use wire::limits::{Grant, LimitMessage};
+use wire::query::Request;
 use wire::transfer::{self, TRANSFERS_PROTOCOL};
+
+use crate::mesh::relay::Relay;
 
 /// How long a peer may take to send its question after opening a stream.
 const QUESTION: Duration = Duration::from_secs(5);
@@ -33,6 +37,7 @@ pub(crate) struct Exchange {
     pub(crate) links: Links,
     pub(crate) nodes: Arc<dyn Nodes>,
     pub(crate) outliers: Arc<Outliers>,
+    pub(crate) relay: Arc<Relay>,
 }
 
 impl ports::Peers for Exchange {
@@ -77,6 +82,20 @@ impl ports::Peers for Exchange {
     ) -> BoxFuture<'static, Option<Option<Grant>>> {
         let (nodes, to) = (self.nodes.clone(), to.clone());
         async move { nodes.ask(&to, &message).await.ok() }.boxed()
+    }
+
+    fn call(&self, to: &NodeName, request: Request) -> BoxFuture<'static, Option<Bytes>> {
+        let nodes = self.nodes.clone();
+        let to = to.clone();
+        async move { nodes.call(&to, request).await.ok() }.boxed()
+    }
+
+    fn is_relay_open(&self, to: &NodeName) -> bool {
+        self.links.is_open(to, Lane::Relay)
+    }
+
+    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
+        self.relay.send_request(to, request)
     }
 }
 
@@ -266,7 +285,7 @@ async fn send(mut sender: Sender, answer: Answer, body: Body) -> Result<(), Link
     send_body(sender, body).await
 }
 
-async fn send_body(mut sender: Sender, body: Body) -> Result<(), LinkError> {
+pub(super) async fn send_body(mut sender: Sender, body: Body) -> Result<(), LinkError> {
     let mut body = body.into_stream();
     loop {
         let piece = match poll!(body.next()) {

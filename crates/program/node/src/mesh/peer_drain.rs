@@ -1,5 +1,5 @@
 //! Lets what a node does for other nodes end before it stops: the responses that it sends them,
-//! and their connections to origins.
+//! their relayed requests, and their connections to origins.
 //!
 //! They hold new requests for such origins meanwhile. One long download must not keep that up, so
 //! a pause is short. If connections are left then, it ends until these have, and begins again.
@@ -27,7 +27,10 @@ pub(crate) struct PeerDrain {
     pub(crate) responses: Arc<Streams>,
     /// The connections to origins of those peers that can pause.
     pub(crate) connections: Arc<Streams>,
+    /// The passes and writes that it relays.
+    pub(crate) requests: Arc<Streams>,
     is_paused: AtomicBool,
+    is_stopping: AtomicBool,
 }
 
 /// Open streams, numbered in the order of their beginning.
@@ -40,6 +43,15 @@ pub(crate) struct OpenStream(Arc<Streams>, u64);
 impl PeerDrain {
     pub(crate) fn is_paused(&self) -> bool {
         self.is_paused.load(Ordering::Acquire)
+    }
+
+    /// Refuses further relayed requests, which then go direct.
+    pub(crate) fn begin_stop(&self) {
+        self.is_stopping.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Ordering::Acquire)
     }
 
     /// Returns once peers hold their requests and have no connections left, or at `deadline`.
@@ -71,7 +83,8 @@ impl PeerDrain {
 
     /// Has peers hold their requests. Returns whether their connections have ended in time.
     async fn notify(&self, relay: &Relay, will_return: bool) -> bool {
-        if !self.connections.has_had_any() && !relay.is_in_a_via() {
+        let has_relayed = self.connections.has_had_any() || self.requests.has_had_any();
+        if !has_relayed && !relay.is_in_a_via() {
             return true;
         }
         self.is_paused.store(true, Ordering::Release);

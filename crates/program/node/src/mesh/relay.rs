@@ -1,15 +1,19 @@
 //! Connections to origins that not every node reaches: through a connector, through a node that
 //! the origin's `via` names, or through a fallback. Only bytes are relayed. HTTP and TLS stay at the
-//! node that asks.
+//! node that asks. `requests` is the other kind of relaying: whole requests, for speed.
 
+mod detours;
+mod local_origins;
 mod pauses;
 mod probes;
+pub(crate) mod requests;
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bytes::Bytes;
 use control::State;
 use follow::Replica;
 use follow::nodes::Nodes;
@@ -32,6 +36,8 @@ use wire::tunnel::{self, Dial};
 use crate::mesh::connectors::Connectors;
 use crate::system::host::Machine;
 
+pub(crate) use detours::Detours;
+pub(crate) use local_origins::LocalOrigins;
 pub(crate) use pauses::Pauses;
 
 /// How long other nodes are preferred to one through which a connection has failed: until gossip
@@ -41,13 +47,12 @@ const AVOIDED: Duration = Duration::from_secs(3);
 const ATTEMPTS_MAX: usize = 3;
 
 /// Until when a node is avoided for a `domain_name`.
-type Avoided = Mutex<BTreeMap<(NodeName, String), Moment>>;
+type Avoided = Mutex<HashMap<(NodeName, String), Moment>>;
 
 pub(crate) struct Relay {
     pub(crate) me: Member,
     pub(crate) connectors: Arc<Connectors>,
-    /// This machine's folders and sockets, by site.
-    pub(crate) local_origins: BTreeMap<String, folder::LocalOrigin>,
+    pub(crate) local_origins: Arc<LocalOrigins>,
     pub(crate) replica: Arc<Replica>,
     pub(crate) gossip: Arc<Gossip>,
     pub(crate) neighbours: Arc<Neighbours>,
@@ -55,8 +60,9 @@ pub(crate) struct Relay {
     pub(crate) nodes: Arc<dyn Nodes>,
     pub(crate) avoided: Arc<Avoided>,
     /// The connections through each node, by `domain_name`.
-    pub(crate) open: Mutex<BTreeMap<NodeName, Arc<Quota<String>>>>,
+    pub(crate) open: Mutex<HashMap<NodeName, Arc<Quota<String>>>>,
     pub(crate) pauses: Pauses,
+    pub(crate) detours: Detours,
 }
 
 impl fmt::Debug for Relay {
@@ -76,11 +82,15 @@ impl origins::Relay for Relay {
         if let Some(site) =
             local_name(domain_name).filter(|_| via.is_empty() || self.member().is_among(via))
         {
-            return self.open_local(site).map(|opened| Ok(Some(Box::new(opened?) as _))).boxed();
+            let dial = Dial { domain_name: domain_name.to_owned(), port };
+            return self
+                .open_local_or_other(site, dial, via)
+                .map(|opened| opened.map(Some))
+                .boxed();
         }
         let open = async move {
             let dial = Dial { domain_name: domain_name.to_owned(), port };
-            let (nodes, mut failure) = match tunnel_name(domain_name) {
+            let (nodes, failure) = match tunnel_name(domain_name) {
                 Some(name) => match self.through_connector(name, &dial).await {
                     Some(opened) => return opened.map(Some),
                     None => (self.holders(name), NO_CONNECTOR.to_owned()),
@@ -88,17 +98,11 @@ impl origins::Relay for Relay {
                 None if self.member().is_among(via) => return Ok(None),
                 None => (self.among(via), format!("no node or region in its via exists: {via:?}")),
             };
-            for node in self.in_order(nodes, domain_name).into_iter().take(ATTEMPTS_MAX) {
-                match self.through(&node, &dial).await {
-                    // It would never end by itself, and its client connects again.
-                    Ok(pipe) if is_websocket => {
-                        return Ok(Some(pipe.until(self.pauses.next(node))));
-                    }
-                    Ok(pipe) => return Ok(Some(pipe)),
-                    Err(reason) => failure = format!("through {node}: {reason}"),
-                }
-            }
-            Err(failure)
+            let mut nodes = self.in_order(nodes, domain_name);
+            nodes.truncate(ATTEMPTS_MAX);
+            let (node, pipe) = self.through_any(&nodes, &dial, failure).await?;
+            // It would never end by itself, and its client connects again.
+            Ok(Some(if is_websocket { pipe.until(self.pauses.next(node)) } else { pipe }))
         };
         open.map(|opened| Ok(opened?.map(|pipe| Box::new(pipe) as _))).boxed()
     }
@@ -121,12 +125,19 @@ impl origins::Relay for Relay {
         to: Endpoint,
     ) -> BoxFuture<'_, Option<Box<dyn Relayed>>> {
         Box::pin(async move {
-            let is_usable = self.neighbours.mesh().lives(&node) && !self.pauses.has(&node);
-            if !is_usable || self.is_avoided(&node, &to.domain_name) {
+            if self.pauses.has(&node) {
                 return None;
             }
             let dial = Dial { domain_name: to.domain_name, port: to.port };
-            Some(Box::new(self.through(&node, &dial).await.ok()?) as _)
+            let nodes = [node];
+            let [node] = &nodes;
+            let is_usable =
+                self.neighbours.mesh().lives(node) && !self.is_avoided(node, &dial.domain_name);
+            let (_, pipe) = match is_usable {
+                true => self.through_any(&nodes, &dial, String::new()).await.ok()?,
+                false => self.on_detour(&nodes, &dial).await?,
+            };
+            Some(Box::new(pipe) as _)
         })
     }
 }
@@ -173,12 +184,30 @@ impl Relay {
         })
     }
 
+    /// If this node lacks the folder of `site`, another one in `via` may have a copy.
+    async fn open_local_or_other(
+        &self,
+        site: &str,
+        dial: Dial,
+        via: &[NodeName],
+    ) -> Result<Box<dyn Relayed>, String> {
+        let failure = match self.open_local(site).await {
+            Ok(opened) => return Ok(Box::new(opened)),
+            Err(failure) => failure,
+        };
+        let mut nodes = self.in_order(self.among(via), &dial.domain_name);
+        nodes.retain(|node| *node != self.me.name);
+        nodes.truncate(ATTEMPTS_MAX);
+        if nodes.is_empty() {
+            return Err(failure);
+        }
+        Ok(Box::new(self.through_any(&nodes, &dial, failure).await?.1))
+    }
+
     async fn open_local(&self, site: &str) -> Result<Box<dyn Duplex>, String> {
         let me = &self.me.name;
         let missing = || {
-            format!(
-                "{me} has no folder or socket for {site}: add it to [local_origins] in its file"
-            )
+            format!("{me} has no folder or socket for {site}: run `shoal folder {site} PATH` there")
         };
         let opened = self.local_origins.get(site).ok_or_else(missing)?.connect().await;
         Ok(Box::new(opened.map_err(|error| format!("{me} cannot open it: {}", error.kind()))?))
@@ -257,7 +286,38 @@ impl Relay {
         self.links.rtt(node).now_or_never()?
     }
 
+    /// A connection through the first of `nodes` that this one reaches, or else on a detour to one.
+    /// It comes with the node at the other end of its stream.
+    async fn through_any(
+        &self,
+        nodes: &[NodeName],
+        dial: &Dial,
+        mut failure: String,
+    ) -> Result<(NodeName, Pipe), String> {
+        if let Some(opened) = self.on_known_detour(nodes, dial).await {
+            return Ok(opened);
+        }
+        for node in nodes {
+            match self.through(node, dial).await {
+                Ok(pipe) => return Ok((node.clone(), pipe)),
+                Err(reason) => failure = format!("through {node}: {reason}"),
+            }
+        }
+        self.on_detour(nodes, dial).await.ok_or(failure)
+    }
+
     async fn through(&self, node: &NodeName, dial: &Dial) -> Result<Pipe, String> {
+        self.open_pipe(node, dial, Kind::Dial, dial.encode()).await
+    }
+
+    /// The connection for `dial`, on a stream to `node` that begins with `frame`.
+    async fn open_pipe(
+        &self,
+        node: &NodeName,
+        dial: &Dial,
+        kind: Kind,
+        frame: Bytes,
+    ) -> Result<Pipe, String> {
         let new = || Arc::new(Quota::new(RELAYED_MAX));
         let quota = lock(&self.open).entry(node.clone()).or_insert_with(new).clone();
         let permit = quota.permit(&dial.domain_name).ok_or("too many connections are open")?;
@@ -267,8 +327,8 @@ impl Relay {
             lock(&avoided).insert(key.clone(), Machine.now().plus(AVOIDED));
         };
         let opened = async {
-            let mut channel = self.links.open(&Target::Node(node.clone()), Kind::Dial).await?;
-            channel.sender.send(dial.encode()).await.map(|()| channel)
+            let mut channel = self.links.open(&Target::Node(node.clone()), kind).await?;
+            channel.sender.send(frame).await.map(|()| channel)
         };
         match opened.await {
             Ok(channel) => Ok(Pipe::new(channel).holding(permit).inspect_errors(avoid)),

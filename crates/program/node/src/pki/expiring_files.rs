@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use arc_swap::ArcSwap;
-use wire::incidents::{Expiry, ExpiryKind};
+use manage::Lifetime;
+use wire::incidents::ExpiryKind;
 
 use crate::config::Config;
 
@@ -22,14 +23,13 @@ impl ExpiringFiles {
     }
 
     /// Reads them. A chain ends with its first certificate that expires.
-    pub(crate) fn expiries(&self) -> Vec<Expiry> {
-        let expiry = |(path, name): &(PathBuf, String)| {
-            let at = lint::certificate_expiries(&text::read(path, FILE_BYTES_MAX).ok()?)
-                .into_values()
-                .min()?;
-            Some(Expiry { at, kind: ExpiryKind::Certificate, name: name.clone() })
+    pub(crate) fn lifetimes(&self) -> Vec<Lifetime> {
+        let lifetime = |(path, name): &(PathBuf, String)| {
+            let chain = lint::certificate_expiries(&text::read(path, FILE_BYTES_MAX).ok()?);
+            let valid = chain.into_values().min_by_key(|it| it.end)?;
+            Some(Lifetime::new(ExpiryKind::Certificate, name.clone(), valid))
         };
-        self.0.load().iter().filter_map(expiry).collect()
+        self.0.load().iter().filter_map(lifetime).collect()
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use acme::{Client, Safe, renewal, replacement, revocation};
 use follow::Follow;
+use follow::nodes::Nodes;
 use futures_util::future::join4;
 use gateway::Pair;
 use model::{Certificate, CertificateOrigin, Sealed, SecretName};
@@ -38,11 +39,12 @@ impl Safe for Desk {
 /// Orders, renews and revokes certificates, for as long as the node runs.
 pub(crate) async fn keep(
     follow: Arc<Follow>,
+    nodes: Arc<dyn Nodes>,
     vault: Arc<Vault>,
     dns_hook: Option<PathBuf>,
     data_dir: PathBuf,
 ) {
-    let client = Client::new(follow.clone(), Arc::new(Desk(vault)), dns_hook);
+    let client = Client::new(follow.clone(), nodes, Arc::new(Desk(vault)), dns_hook);
     let orders = follow::order_certificates(&follow, &client);
     join4(
         orders,

@@ -15,7 +15,7 @@ pub(super) fn register(handlers: &mut Handlers, service: &Arc<HistoryService>) {
         service.call(move |history| history.ranking(&of, by)).await
     });
     handlers.add(service, |service, query: FindRequests| async move {
-        service.call(move |history| history.find(&query)).await
+        service.search(move |history| history.find(&query)).await
     });
     handlers.add(service, |service, KeepRows(rows)| async move {
         service.call(move |history| history.import(&rows)).await

@@ -6,7 +6,8 @@ use follow::nodes::Handlers;
 use manage::Manager;
 use model::resource::{Document, Kind};
 use offload::spawn_blocking;
-use wire::incidents::{Deliver, GetNodeReport, NodeReport, SyncIncidents};
+use storage::Condition;
+use wire::incidents::{Deliver, GetNodeReport, GetProblems, NodeReport, SyncIncidents};
 use wire::query::QueryError;
 
 use super::Sources;
@@ -15,6 +16,9 @@ use crate::system::host::Machine;
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, GetNodeReport| async move {
         spawn_blocking(move || report(&node)).await.map_err(|_| QueryError::Busy)
+    });
+    handlers.add(node, |node, GetProblems| async move {
+        node.manager.get().map(Manager::last_problems).ok_or(QueryError::Busy)
     });
     handlers.add(node, |node, SyncIncidents(more)| async move {
         spawn_blocking(move || node.incidents.merge(more)).await.map_err(|_| QueryError::Busy)
@@ -49,5 +53,15 @@ fn report(node: &Sources) -> NodeReport {
     }
     let skew = *serve::lock(&node.clock_skew);
     report.problems.extend(skew.map(|it| (format!("clock/{name}"), it.describe(name))));
-    NodeReport { expiries: node.certificate_files.expiries(), ..report }
+    for disk in node.store.disks() {
+        let Condition::Resting(cause) = disk.condition else { continue };
+        let directory = disk.directory.display();
+        report.problems.insert(
+            format!("disk/{name}/{directory}"),
+            format!("node {name} serves without its disk {directory}: {cause}"),
+        );
+    }
+    let now = Machine.since_1970().as_secs();
+    let ending = node.certificate_files.lifetimes().into_iter().filter(|it| it.ends_soon(now));
+    NodeReport { expiries: ending.map(|it| it.expiry).collect(), ..report }
 }

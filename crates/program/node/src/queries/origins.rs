@@ -11,10 +11,12 @@ use serve::Sight;
 use telemetry::OriginReading;
 use wire::images::GetImages;
 use wire::origins::{
-    GetFallbacks, GetOriginRtt, GetOrigins, GetOverloads, Overload, ProbeOrigin, Seen, TimeOrigin,
-    Trouble, Warm, Warmed,
+    GetFallbacks, GetLocalOrigins, GetOriginRtt, GetOrigins, GetOverloads, Overload, ProbeOrigin,
+    ReportLoad, Seen, TimeOrigin, Trouble, Warm, Warmed,
 };
-use wire::tunnel::{Announce, GetConnectorStates, GetConnectors, RetireConnections};
+use wire::tunnel::{
+    Announce, GetConnectorStates, GetConnectors, GetDetours, ReachesNode, RetireConnections,
+};
 use wire::versioned::GetVersioned;
 
 use super::Sources;
@@ -38,12 +40,19 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, GetOriginRtt(endpoint)| async move {
         node.relay.origin_rtt(&node.origins, &endpoint).await
     });
+    handlers.add(node, |node, GetLocalOrigins| async move { Ok(node.relay.local_origins.sites()) });
     handlers.add(node, |node, ProbeOrigin(endpoint)| async move {
         Ok(node.relay.probe(&node.origins, &endpoint).await)
     });
     handlers.add(node, |node, GetFallbacks| async move {
         Ok(node.origins.fallbacks().into_iter().take(FALLBACKS_MAX).collect())
     });
+    handlers.add(node, |node, report: ReportLoad| async move {
+        Ok(serve::origin::receive_load(&node.world, report))
+    });
+    handlers
+        .add(node, |node, ReachesNode(other)| async move { Ok(node.relay.reaches(other).await) });
+    handlers.add(node, |node, GetDetours| async move { Ok(node.relay.detours()) });
     handlers.add(node, |node, GetConnectors| async move { Ok(node.relay.connectors.describe()) });
     handlers
         .add(node, |node, GetConnectorStates| async move { Ok(node.relay.connectors.states()) });

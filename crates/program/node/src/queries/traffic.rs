@@ -5,10 +5,11 @@ use std::sync::atomic::Ordering;
 
 use follow::nodes::Handlers;
 use wire::query::QueryError;
+use wire::site_errors::{GetSiteErrors, SiteErrors};
 use wire::timeline::{GetLinks, GetTimeline, GetUrls};
 use wire::traffic::{
-    GetEnded, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops, GetRuleMatches,
-    Health, SAMPLES_MAX,
+    GetEnded, GetEndedOfSites, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops,
+    GetRuleMatches, Health, SAMPLES_MAX,
 };
 
 use crate::serving::journal::Journal;
@@ -30,17 +31,31 @@ pub(super) fn register(handlers: &mut Handlers, journal: &Arc<Journal>) {
     handlers.add(journal, |journal, GetLinks| async move {
         Ok(journal.access_logs.traffic().links(Machine.since_1970()))
     });
-    handlers.add(journal, |journal, GetHealth { minutes }| async move {
+    handlers.add(journal, |journal, GetHealth { minutes: _ }| async move {
         let traffic = journal.access_logs.traffic();
         Ok(Health {
             refusals: traffic.refusals(),
             lacks_countries: journal.lacks_countries.load(Ordering::Relaxed),
-            uncounted: traffic.uncounted(minutes),
+            uncounted: 0,
         })
     });
-    handlers.add(journal, |journal, GetEnded { watch, wanted }| async move {
-        let ended = journal.access_logs.traffic().ended(watch, wanted, Machine.since_1970());
-        ended.ok_or(QueryError::Busy)
+    handlers.add(journal, |journal, GetSiteErrors(wanted)| async move {
+        let mut all = journal.access_logs.traffic().site_errors(&wanted);
+        for site in wanted {
+            let Some(answered_at) = journal.origins.answered_at(&site) else { continue };
+            match all.iter_mut().find(|(name, _)| *name == site) {
+                Some((_, errors)) => errors.answered_at = answered_at.max(errors.answered_at),
+                None => all.push((site, SiteErrors { answered_at, ..SiteErrors::default() })),
+            }
+        }
+        Ok(all)
+    });
+    handlers.add(journal, |journal, query: GetEnded| async move {
+        let query = GetEndedOfSites { query, sites: [].into(), is_scoped: false };
+        journal.access_logs.traffic().ended(query, Machine.since_1970()).ok_or(QueryError::Busy)
+    });
+    handlers.add(journal, |journal, query: GetEndedOfSites| async move {
+        journal.access_logs.traffic().ended(query, Machine.since_1970()).ok_or(QueryError::Busy)
     });
     handlers.add(journal, |journal, GetRuleMatches { minutes }| async move {
         Ok(journal.access_logs.traffic().rules(minutes))

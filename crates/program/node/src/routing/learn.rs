@@ -1,6 +1,6 @@
 //! Asks edges once a minute how far their viewers are.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +26,7 @@ const ALL_AGAIN: u32 = 60;
 const PATHS_MAX: usize = 1_000;
 
 /// What was asked of each edge.
-type Asked = BTreeMap<NodeName, State>;
+type Asked = HashMap<NodeName, State>;
 
 /// How far the news of an edge are known.
 #[derive(Clone, Copy, Default)]

@@ -1,7 +1,7 @@
 //! Finds out whether viewers reach other edges, and how far these are: asks them at the door that
 //! viewers use.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +32,7 @@ pub(crate) async fn keep(
     gossip: Arc<Gossip>,
     me: NodeName,
 ) {
-    let mut sights: BTreeMap<NodeName, Sight> = BTreeMap::new();
+    let mut sights: HashMap<NodeName, Sight> = HashMap::new();
     let (mut ticks, mut turn) = (interval(EVERY), 0_usize);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -60,7 +60,7 @@ pub(crate) async fn keep(
         }
         sights.retain(|name, _| edges.iter().any(|(edge, is_ours)| *is_ours && edge == name));
         let unreached = sights.iter().filter(|(_, sight)| sight.is_unreached());
-        let unreached = Sight::marks(unreached.map(|(name, _)| name));
+        let unreached = Sight::marks(model::sort::distinct(unreached.map(|it| it.0)).into_iter());
         measurements.note_edges(unreached, |name| edges.iter().any(|(edge, _)| edge == name));
     }
 }

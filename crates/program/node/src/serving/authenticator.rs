@@ -1,7 +1,7 @@
 //! Checks the credentials of viewers. Passwords are hashed off the threads that serve, one at a
 //! time for each distribution, so that guesses at one site delay no other by more than one hash.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::thread::available_parallelism;
 
@@ -19,7 +19,7 @@ pub(crate) struct Authenticator {
     /// Half of the CPUs.
     threads: Arc<Semaphore>,
     /// The queue of each distribution that has one; its references are the requests in it.
-    queues: Mutex<BTreeMap<DistributionName, Weak<Semaphore>>>,
+    queues: Mutex<HashMap<DistributionName, Weak<Semaphore>>>,
 }
 
 impl Default for Authenticator {

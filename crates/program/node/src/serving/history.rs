@@ -1,6 +1,6 @@
 //! Runs the blocking calls of the traffic history, and copies it to another node.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -28,8 +28,10 @@ pub(crate) struct HistoryService {
     nodes: Arc<dyn Nodes>,
     me: NodeName,
     calls: Arc<Semaphore>,
+    /// A search waits for a deletion in the request log, which totals do not.
+    searches: Arc<Semaphore>,
     /// The `request_log_seconds` of sites, also of deleted ones.
-    retention: Mutex<BTreeMap<DistributionName, u32>>,
+    retention: Mutex<HashMap<DistributionName, u32>>,
 }
 
 impl HistoryService {
@@ -45,6 +47,7 @@ impl HistoryService {
             nodes,
             me: me.clone(),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
+            searches: Arc::new(Semaphore::new(1)),
             retention: Mutex::default(),
         })
     }
@@ -86,9 +89,25 @@ impl HistoryService {
         &self,
         work: impl FnOnce(&History) -> Result<T, HistoryError> + Send + 'static,
     ) -> Result<T, QueryError> {
+        self.call_within(&self.calls, work).await
+    }
+
+    /// The same for the request log.
+    pub(crate) async fn search<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&History) -> Result<T, HistoryError> + Send + 'static,
+    ) -> Result<T, QueryError> {
+        self.call_within(&self.searches, work).await
+    }
+
+    async fn call_within<T: Send + 'static>(
+        &self,
+        permits: &Arc<Semaphore>,
+        work: impl FnOnce(&History) -> Result<T, HistoryError> + Send + 'static,
+    ) -> Result<T, QueryError> {
         let history = self.history.clone();
         let call = async {
-            let permit = self.calls.clone().acquire_owned().await;
+            let permit = permits.clone().acquire_owned().await;
             spawn_blocking(move || (work(&history), permit)).await
         };
         let Ok(Ok((result, _))) = timeout(CALL_TIMEOUT, call).await else {

@@ -158,6 +158,10 @@ impl ports::Journal for Journal {
         }
     }
 
+    fn redirect_not_followed(&self, site: &model::DistributionName, server: &str, cause: &str) {
+        tracing::warn!(%site, "a redirect to {server} is not followed: {cause}");
+    }
+
     fn record(&self, mut account: Box<Account>) {
         if account.request_id.is_none() && telemetry::is_recorded(&account) {
             account.request_id = self.new_request_id().map(Arc::new);

@@ -5,7 +5,7 @@
 
 mod survey;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ struct Leader {
     sites: Vec<Arc<Distribution>>,
     subjects: BTreeMap<String, Subject>,
     /// Each survey begins anew when the nodes that [`Leader::special_nodes`] lists change.
-    surveys: BTreeMap<String, (Vec<NodeName>, AbortOnDropHandle<()>)>,
+    surveys: HashMap<String, (Vec<NodeName>, AbortOnDropHandle<()>)>,
 }
 
 impl Leader {

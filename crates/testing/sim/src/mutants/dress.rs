@@ -6,7 +6,7 @@ use adapters::Ledger;
 use follow::{Cache, Follow, Group, Replica, Shelf};
 use model::Moment;
 
-use super::{Mutant, knowledge, leaders, memory, origins, peers};
+use super::{Mutant, knowledge, leaders, memory, origins, peers, relays};
 use crate::host::Journal;
 use crate::setting::Setting;
 
@@ -48,6 +48,10 @@ impl Dress {
             return Arc::new(super::limits::Changed(inner, super::limits::drop_refusals));
         } else if self.is(Mutant::DoubleCounts) {
             return Arc::new(super::limits::Changed(inner, super::limits::double_counts));
+        } else if self.is(Mutant::SecondWay) {
+            return Arc::new(relays::Changed::new(inner, relays::second_way));
+        } else if self.is(Mutant::CrossedResponses) {
+            return Arc::new(relays::Changed::new(inner, relays::crossed_responses));
         } else {
             return inner;
         };

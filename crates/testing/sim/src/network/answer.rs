@@ -22,6 +22,7 @@ pub(super) async fn take(listener: Listener, caller: NodeName, call: Call, line:
     match call {
         Call::Exchange => question(&listener, caller, line).await.unwrap_or_default(),
         Call::Transfer => transfer(&listener, caller, line).await.unwrap_or_default(),
+        Call::Relay => relay(&listener, line).await.unwrap_or_default(),
         Call::Ask => ask(&listener, line).await.unwrap_or_default(),
         Call::Limits => limits(&listener, line).await.unwrap_or_default(),
         Call::Submit => submission(&listener, line).await.unwrap_or_default(),
@@ -54,6 +55,16 @@ async fn transfer(listener: &Listener, caller: NodeName, mut line: Line) -> Opti
         head.as_of = listener.follow.replica.applied();
     }
     respond(line, codec::encode(&response), body).await
+}
+
+async fn relay(listener: &Listener, mut line: Line) -> Option<()> {
+    let request = line.back.next().await?.ok()?;
+    let mut frames = serve::relay::answer(listener.world.clone(), request);
+    while let Some(frame) = frames.next().await {
+        line.out.send(frame).await.ok()?;
+    }
+    line.out.finish();
+    Some(())
 }
 
 async fn respond(line: Line, head: Bytes, body: Body) -> Option<()> {

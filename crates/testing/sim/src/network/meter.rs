@@ -73,7 +73,7 @@ pub(super) type Speech = (Call, Side);
 /// The purpose of a frame in a stream. `None` for content, which a mesh at rest does not send.
 fn purpose((call, side): Speech, frame: &[u8]) -> Option<Traffic> {
     match (call, side) {
-        (Call::Exchange | Call::Limits | Call::Transfer, _) => None,
+        (Call::Exchange | Call::Limits | Call::Relay | Call::Transfer, _) => None,
         (Call::Submit, _) => Some(Traffic::Commands),
         (Call::Raft(_), _) => Some(Traffic::Raft),
         (Call::Ask, Side::Caller) => match Ask::decode(frame) {

@@ -9,18 +9,19 @@ use std::time::Duration;
 use bytes::Bytes;
 use follow::{Channel, Disconnected};
 use futures_util::future::{self, BoxFuture, Either, select};
-use futures_util::{FutureExt, SinkExt, StreamExt, stream};
+use futures_util::{FutureExt, SinkExt, StreamExt, TryStreamExt, stream};
 use model::{NodeName, Path, Tier};
-use ports::{BodyError, BodyStream, Chunk, PeerAnswer, PeerError};
+use ports::{BodyError, BodyStream, Chunk, PeerAnswer, PeerError, RelayFrames};
 use wire::exchange::{Answer, Question};
 use wire::limits::{Grant, LimitMessage};
 use wire::log::{Ask, Down, Fate, Submission, Subscribe, Told, Up};
-use wire::query::Query;
+use wire::origins::GetOriginRtt;
+use wire::query::{Query, Request};
 use wire::{codec, transfer};
 
 use super::pipe::Broken;
 use super::{Call, Line, Network, Way};
-use crate::scenario::EarlyPurges;
+use crate::scenario::{EarlyPurges, Profile};
 
 /// One node that opens streams to others.
 #[derive(Clone)]
@@ -38,6 +39,11 @@ impl Caller {
 
     fn way(&self, to: &NodeName) -> Option<Way> {
         self.network.place_of(to).map(|to| Way { from: self.node, to })
+    }
+
+    /// The same in the runs in which nodes measure distances, and so relay passes and writes.
+    fn measured_way(&self, to: &NodeName) -> Option<Way> {
+        self.way(to).filter(|_| self.network.setting.scenario.profile == Profile::Writes)
     }
 }
 
@@ -97,6 +103,34 @@ impl ports::Peers for Caller {
             codec::decode(&frame, frame.len()).ok()
         };
         select(call.boxed(), timeout.map(|()| None)).map(|first| first.factor_first().0).boxed()
+    }
+
+    fn rtt(&self, to: &NodeName) -> Option<Duration> {
+        self.measured_way(to).map(|way| self.network.base_latency(way) * 2)
+    }
+
+    fn call(&self, to: &NodeName, request: Request) -> BoxFuture<'static, Option<Bytes>> {
+        let way = self.measured_way(to).filter(|_| request.name == GetOriginRtt::NAME);
+        let rtt = way.map(|way| crate::origin::distance(&self.network.setting, way.to) * 2);
+        future::ready(rtt.map(|rtt| codec::encode(&Some(rtt)))).boxed()
+    }
+
+    fn is_relay_open(&self, to: &NodeName) -> bool {
+        self.measured_way(to).is_some_and(|way| !self.network.lock().broken.contains(&way))
+    }
+
+    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
+        let way = self.way(to).filter(|_| self.is_relay_open(to))?;
+        let network = self.network.clone();
+        let broken = |broken: Broken| PeerError::Broken(broken.to_string());
+        let send = async move {
+            let line = network.dial(way, Call::Relay).await;
+            let Line { out, back } = line.map_err(|why| PeerError::Unreachable(why.to_string()))?;
+            out.send(request).await.map_err(broken)?;
+            out.finish();
+            Ok(back.map_ok(|frame| (frame, Duration::ZERO)).map_err(broken))
+        };
+        Some(stream::once(send).try_flatten().boxed())
     }
 }
 

@@ -8,6 +8,7 @@ use crate::certificate_authority::CertificateAuthority;
 use crate::definition_name::DefinitionName;
 use crate::definitions::{FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl};
 use crate::distribution::Distribution;
+use crate::dns_provider::DnsProvider;
 use crate::function::{EdgeFunctions, FunctionStages, Store};
 use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_BYTES_MAX};
 use crate::limits::functions::CODE_BYTES_MAX;
@@ -88,6 +89,7 @@ impl Spec for Distribution {
             let key = format!("crawlers[{at}].address_set");
             all.push(reference(&key, Kind::AddressSet, &crawler.address_set));
         }
+        all.extend(self.dns.iter().map(|name| reference("dns", Kind::DnsProvider, name)));
         all
     }
 }
@@ -176,6 +178,16 @@ impl Spec for Notification {
 
     fn check(&self) -> Result<(), Misfit> {
         Notification::check(self)
+    }
+}
+
+impl Spec for DnsProvider {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn check(&self) -> Result<(), Misfit> {
+        DnsProvider::check(self)
     }
 }
 

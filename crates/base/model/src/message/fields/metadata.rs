@@ -5,6 +5,7 @@ use std::sync::Arc;
 use http::{HeaderName, HeaderValue};
 
 use crate::image::Transform;
+use crate::redirect::RedirectTarget;
 
 /// Has the id of a request, for its origin and in errors.
 pub static REQUEST_ID: HeaderName = HeaderName::from_static("shoal-request-id");
@@ -28,9 +29,12 @@ pub struct RequestMetadata {
     pub rule_headers: Option<Arc<HeaderValue>>,
     /// Set if it wants another size or format of the image at its URL.
     pub image: Option<Transform>,
-    /// Set if an edge asks the origin's optimizer for an image. The response gets these tags of its
-    /// source, which are separated by spaces, and is stored apart from responses that lack them.
+    /// Set if an edge asks the origin's optimizer for an image, or follows a redirect. The response
+    /// gets these tags of the image or the redirect, which are separated by spaces, and is stored
+    /// apart from responses that lack them.
     pub source_tags: Option<Arc<HeaderValue>>,
+    /// Set if it follows the origin's redirect.
+    pub redirect_target: Option<Arc<RedirectTarget>>,
     /// The id that its edge has given it, which the origin gets.
     pub request_id: Option<Arc<HeaderValue>>,
 }

@@ -4,12 +4,12 @@
 //! what it adds. So a head can be written without building a map of it.
 
 use bytes::Bytes;
-use http::header::{HeaderMap, HeaderName};
+use http::header::{HeaderMap, HeaderName, HeaderValue};
 
 use super::{Fields, KNOWN, NAMES, Name, ROOM, parts, put, unpack_into};
 
 /// What a cache adds to a hit has fewer bytes.
-const ADDED_BYTES: usize = 192;
+const ADDED_BYTES: usize = 256;
 /// Stands for all names that are not common.
 const SPELLED_NUMBER: u8 = 127;
 const CONTENT_LENGTH: Common = Common::named("content-length");
@@ -42,9 +42,24 @@ impl Common {
 
 /// A set of names. A `u128` would make every response larger, by its alignment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Names([u64; 2]);
+pub(super) struct Names([u64; 2]);
 
 impl Names {
+    #[inline]
+    pub(super) fn of(names: &[Common]) -> Names {
+        let mut set = Names::default();
+        names.iter().for_each(|name| set.insert(*name));
+        set
+    }
+
+    #[inline]
+    pub(super) fn has(self, name: &Name<'_>) -> bool {
+        match name {
+            Name::Known(number) => self.contains(Common(*number)),
+            Name::Spelled(_) => self.contains(Common(SPELLED_NUMBER)),
+        }
+    }
+
     #[inline]
     fn insert(&mut self, Common(number): Common) {
         self.0[usize::from(number >= 64)] |= 1 << (number % 64);
@@ -83,8 +98,7 @@ impl Patched {
     /// Leaves out all stored fields but those called `names`.
     #[inline]
     pub fn keep_only(&mut self, names: &[Common]) {
-        let mut kept = Names::default();
-        names.iter().for_each(|name| kept.insert(*name));
+        let kept = Names::of(names);
         self.hidden.0.iter_mut().zip(kept.0).for_each(|(hidden, kept)| *hidden |= !kept);
     }
 
@@ -110,7 +124,7 @@ impl Patched {
     pub fn append(&mut self, name: Common, value: &str) {
         // No reader of the fields checks them again.
         assert!(is_printable(value.as_bytes()), "{value:?} is not a valid header value");
-        self.push(name, value);
+        self.push(name, value.as_bytes());
     }
 
     /// Adds a field in place of the stored ones called `name`.
@@ -120,11 +134,18 @@ impl Patched {
         self.append(name, value);
     }
 
+    /// The same for any valid value.
+    #[inline]
+    pub fn set_value(&mut self, name: Common, value: &HeaderValue) {
+        self.hide(name);
+        self.push(name, value.as_bytes());
+    }
+
     /// The same for a number.
     #[inline]
     pub fn set_number(&mut self, name: Common, value: u64) {
         self.hide(name);
-        self.push(name, itoa::Buffer::new().format(value));
+        self.push(name, itoa::Buffer::new().format(value).as_bytes());
     }
 
     /// The value of the first field called `name`.
@@ -152,26 +173,24 @@ impl Patched {
     }
 
     #[inline(always)]
-    fn push(&mut self, name: Common, value: &str) {
+    fn push(&mut self, name: Common, value: &[u8]) {
         self.added.push(name.0);
-        put(&mut self.added, value.as_bytes());
+        put(&mut self.added, value);
     }
 
     fn parts(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
         self.shown().chain(parts(&self.added))
     }
 
+    #[inline]
     fn shown(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
-        self.stored.parts().filter(|(name, _)| match name {
-            Name::Known(number) => !self.hidden.contains(Common(*number)),
-            Name::Spelled(_) => !self.hidden.contains(Common(SPELLED_NUMBER)),
-        })
+        self.stored.parts().filter(|(name, _)| !self.hidden.has(name))
     }
 }
 
 /// Whether all of `text` is printable ASCII. For a constant, the compiler works this out.
 #[inline(always)]
-fn is_printable(text: &[u8]) -> bool {
+pub(super) fn is_printable(text: &[u8]) -> bool {
     const ONES: u64 = u64::from_le_bytes([1; 8]);
     // Eight bytes at once: one below a space borrows, and one above `~` is or becomes 128 or more.
     let is_odd = |word: &[u8; 8]| {

@@ -13,6 +13,7 @@ static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
 static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-from");
 static TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
 static POOL_MEMBER: HeaderName = HeaderName::from_static("shoal-member");
+static TARGET_URL: HeaderName = HeaderName::from_static("shoal-target");
 
 /// The member of a pool that has sent a response. Since protocol 6.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +28,7 @@ pub struct PoolMember {
 #[inline]
 pub fn is_internal(name: &HeaderName) -> bool {
     name.as_str().starts_with("shoal-")
-        && [&IMPLICIT_VARY, &REWRITTEN_FROM, &TEMPLATE, &POOL_MEMBER].contains(&name)
+        && [&IMPLICIT_VARY, &REWRITTEN_FROM, &TEMPLATE, &POOL_MEMBER, &TARGET_URL].contains(&name)
 }
 
 /// Removes all of them: from what an origin or a function sends, and from what a viewer gets.
@@ -83,6 +84,17 @@ pub fn set_pool_member(response: &mut HeaderMap, PoolMember { mark, is_substitut
 /// Removes that, and returns it.
 pub fn take_pool_member(response: &mut HeaderMap) -> Option<PoolMember> {
     pool_member(response).inspect(|_| drop(response.remove(&POOL_MEMBER)))
+}
+
+/// Notes the hash of the URL for which the target of a redirect has sent or confirmed the response.
+/// Since protocol 7.
+pub fn set_target_url(response: &mut HeaderMap, hash: HeaderValue) {
+    response.insert(&TARGET_URL, hash);
+}
+
+/// That hash.
+pub fn target_url(response: &HeaderMap) -> Option<&HeaderValue> {
+    response.get(&TARGET_URL)
 }
 
 /// Whether the response is an ESI template.

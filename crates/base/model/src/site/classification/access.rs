@@ -78,7 +78,7 @@ pub struct OtherUrls {
     /// The file's own path.
     pub file: &'static str,
     /// The further URLs. `$file` stands for the path, `$encoded` for it as the value of a
-    /// parameter, and `$directory` for it without `index.html`.
+    /// parameter, and `$directory` for the directory that it is in.
     pub urls: &'static [&'static str],
     /// Which refusals of the file hold there.
     pub guards: Guards,
@@ -214,6 +214,12 @@ mod tests {
             (origin("adaptive_concurrency", json!(false)), 6, "the key adaptive_concurrency"),
             (origin("health_check", check), 6, "the key health_check.timeout_seconds"),
             (json!({ "nextjs_images": false }), 7, "the key nextjs_images"),
+            (origin("direct", json!(true)), 7, "the key direct"),
+            (
+                json!({ "origin_responses": [{ "content_encoding": "br" }] }),
+                7,
+                "the key content_encoding",
+            ),
         ] {
             assert_eq!(settings(keys), [(protocol, setting.to_owned())]);
         }

@@ -54,6 +54,7 @@ classify! {
     merge_slashes:          Keyed,                AtOnce, Shown,              Allowed;
     purging:                Keyed,                AtOnce, Blind(Operations),  Allowed;
     viewer_certificate:     Shared,               AtOnce, Blind(Connections), Allowed;
+    dns:                    Shared,               AtOnce, Blind(Connections), Denied;
     http_version:           Shared,               AtOnce, Blind(Connections), Allowed;
     price_class:            Shared,               AtOnce, Blind(Connections), Allowed;
     cache_share:            Shared,               AtOnce, Blind(Operations),  Denied;
@@ -61,6 +62,7 @@ classify! {
     client_roots:           Shared,               AtOnce, Blind(Connections), Allowed;
     origins:                Selects,              Staged, Blind(Origins),     Allowed;
     origin_groups:          Selects,              Staged, Blind(Origins),     Allowed;
+    prefer:                 Shared,               Staged, Blind(Origins),     Allowed;
     default_cache_behavior: Selects,              Staged, Shown,              Allowed;
     cache_behaviors:        Selects,              Staged, Shown,              Allowed;
     custom_error_responses: SaltedIf(error_ttls), Staged, Blind(Responses),   Allowed;
@@ -123,12 +125,14 @@ classify! {
     roots:                               Salted,  Staged, Blind(Origins), Allowed;
     origin_path:                         Salted,  Staged, Blind(Origins), Signed;
     rewrite_location:                    Salted,  Staged, Blind(Origins), Allowed;
+    follow_redirects:                    Salted,  Staged, Blind(Origins), Allowed;
     host:                                Salted,  Staged, Blind(Origins), Signed;
     sni:                                 Salted,  Staged, Blind(Origins), Allowed;
     custom_headers:                      Salted,  Staged, Blind(Origins), SignedPart(AMZ_HEADERS);
     access:                              Salted,  Staged, Blind(Origins), Signed;
     health_check:                        Shared,  Staged, Blind(Origins), Allowed;
     shield:                              Shared,  Staged, Blind(Origins), Allowed;
+    direct:                              Shared,  Staged, Blind(Origins), Allowed;
     connection_attempts:                 Shared,  Staged, Blind(Origins), Allowed;
     connection_timeout_seconds:          Shared,  Staged, Blind(Origins), Allowed;
     response_timeout_seconds:            Shared,  Staged, Blind(Origins), Allowed;

@@ -118,6 +118,9 @@ pub(super) fn new(given: &Distribution) -> Result<(), Misfit> {
             return misfit(format!("aliases[{at}]"), format!("\"{alias}\" is in the list twice"));
         }
     }
+    if given.dns.is_some() && given.dns_domains().next().is_none() {
+        return misfit("dns", "has no effect without a domain such as shop.example: set domains");
+    }
     match given.origins.iter().position(|origin| origin.http_port == 0) {
         Some(at) => {
             misfit(format!("origins[{at}].http_port"), "expected a port from 1 to 65535, found 0")

@@ -11,7 +11,13 @@ impl Distribution {
         self.group_of(behavior).filter(|group| group.is_pool())
     }
 
-    /// The same with a pool for `origin = [...]`, and with the members of each pool.
+    /// Whether `behavior` targets a pool that prefers its nearest members.
+    #[inline]
+    pub fn prefers_nearest(&self, behavior: &CacheBehavior) -> bool {
+        self.prefer == Some(origin::Prefer::Nearest) && self.pool_of(behavior).is_some()
+    }
+
+    /// The site with a pool for `origin = [...]`, and with the members of each pool.
     pub(super) fn with_pools_listed(mut self) -> Distribution {
         let is_list = !self.origins.is_empty()
             && self.default_cache_behavior.target_origin_id == ORIGIN_ID

@@ -44,6 +44,16 @@ pub enum Balance {
     Cookie,
 }
 
+/// Which members of a pool are asked first. `nearest`: those that each node reaches fastest, unless
+/// they fail or are overloaded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum Prefer {
+    /// Those that each node reaches fastest.
+    Nearest,
+}
+
 impl OriginGroup {
     /// A pool of all origins of its site.
     pub(crate) fn pool(id: String) -> OriginGroup {

@@ -26,7 +26,7 @@ pub struct SecretValue(FieldValue);
 
 impl SecretValue {
     /// Whether it is a value, and does not just stand for one.
-    pub(crate) fn is_shown(&self) -> bool {
+    pub fn is_shown(&self) -> bool {
         !is_placeholder(self.0.as_str())
     }
 

@@ -26,6 +26,11 @@ impl Origin {
             false => self.response_timeout(),
         }
     }
+
+    /// Whether it may hold `request` on purpose, as a long poll or event stream.
+    pub fn may_be_quiet(&self, request: &HeaderMap) -> bool {
+        self.head_timeout(request).as_secs() > self.response_timeout_seconds.into()
+    }
 }
 
 /// Whether a response with these headers is an event stream.

@@ -32,10 +32,16 @@ impl ResponseHeadersPolicy {
     /// Whether it is the default.
     #[inline]
     pub fn changes_nothing(&self) -> bool {
+        self.has_only_security_headers() && self.security_headers.is_empty()
+    }
+
+    /// Whether it does nothing but set security headers, if any.
+    #[inline]
+    pub fn has_only_security_headers(&self) -> bool {
         let ResponseHeadersPolicy {
             name: None,
             cors: None,
-            security_headers,
+            security_headers: _,
             custom_headers,
             remove_headers,
             server_timing: None,
@@ -43,7 +49,7 @@ impl ResponseHeadersPolicy {
         else {
             return false;
         };
-        custom_headers.is_empty() && remove_headers.is_empty() && security_headers.is_empty()
+        custom_headers.is_empty() && remove_headers.is_empty()
     }
 }
 

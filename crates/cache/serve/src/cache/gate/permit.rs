@@ -1,11 +1,14 @@
 //! The permit that the gate issues, and that sending a body needs (rule R5).
 
+use control::PurgeStatus;
 use model::object::Head;
-use model::{LogPosition, Moment};
+use model::{LogPosition, Moment, Tags};
 use ports::entry::proof::Proof;
 
+use super::Judge;
+
 /// The permission to send content. Only the gate can create it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ServePermit {
     pub(super) judged_at: LogPosition,
     pub(super) proof: Proof,
@@ -43,8 +46,23 @@ impl ServePermit {
         if self.runs_from == self.proof { self.proof } else { Proof::at(head.requested_at) }
     }
 
+    /// Makes it hold no longer than `other`, whose response has led to this content.
+    pub(crate) fn limit_to(&mut self, other: &ServePermit, now: Moment) {
+        self.judged_at = self.judged_at.min(other.judged_at);
+        self.runs_from = self.runs_from.older(other.runs_from, now);
+        self.vouched_until = self.vouched_until.min(other.vouched_until);
+    }
+
     /// When the current lease ends.
     pub(crate) fn vouched_until(&self) -> Moment {
         self.vouched_until
+    }
+}
+
+impl Judge<'_> {
+    /// Whether content with `tags` may still be sent under a `permit` that was issued earlier.
+    pub(crate) fn still_admits(&self, permit: &ServePermit, tags: &Tags) -> bool {
+        let status = self.request.purge_status(&self.known.state, tags, permit.judged_at);
+        status != PurgeStatus::Hard && !(self.needs_proof() && self.is_spent(permit.runs_from))
     }
 }

@@ -22,12 +22,13 @@ use policy::pool::COOKIE_PROTOCOL;
 use ports::resolved::Resolved;
 use ports::{OriginAnswer, OriginError};
 
-use super::{Answered, Line, fails_over, may_be_quiet};
+use super::{Answered, Line, fails_over};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::{exchange, unsent};
 use crate::race::{best, within};
 use crate::versioned::lacks_file;
 use crate::world::World;
+use crate::world::health::lock;
 
 /// How often a request that waits looks at the health checks of its member.
 const REVIEW: Duration = Duration::from_millis(500);
@@ -97,7 +98,7 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
                 (has_failed(group, &answered) && !is_shed).then_some(again)
             }
             None => {
-                if origin.is_relayed() {
+                if origin.is_relayed() || lock(&line.health(origin, &outgoing).ways).has_relay() {
                     unsent::buffer(&mut outgoing.body).await?;
                 }
                 let spare = unsent::keep(&mut outgoing);
@@ -133,7 +134,7 @@ async fn read<'a>(
     outgoing: Outgoing,
 ) -> (&'a Origin, Answered) {
     let world = line.world;
-    let is_probe = admission == Admission::Probe && !may_be_quiet(origin, outgoing.headers.base());
+    let is_probe = admission == Admission::Probe && !origin.may_be_quiet(outgoing.headers.base());
     let other = (is_probe || origin.health_check.is_some()).then(|| members.next(world)).flatten();
     let Some((other, again)) = other.and_then(|at| Some((at, outgoing.again()?))) else {
         return (origin, line.hedged(origin, outgoing).await);
@@ -225,7 +226,14 @@ impl<'a> Members<'a> {
         let needs_marks = affinity != Affinity::None || balance == Some(Balance::Cookie);
         let state = |(at, origin): (usize, &&Origin)| {
             let mark = if needs_marks { policy::pool::mark(origin) } else { (at as u64) << 32 };
-            world.health.of(&site.name, origin, uses_tls(origin)).as_member(origin, mark, now)
+            let tls = uses_tls(origin);
+            let health = world.health.of(&site.name, origin, tls);
+            let mut member = health.as_member(origin, mark, now);
+            if site.prefer.is_some() {
+                world.measure_member(origin, tls, &health);
+                member.delay = health.member_delay();
+            }
+            member
         };
         let mut states = Vec::from_iter(origins.iter().enumerate().map(state));
         // If all fail, as in an overload, no viewer gains from another member.

@@ -18,8 +18,8 @@ use ports::entry::proof::Proof;
 
 use crate::cache::{gate, lookup};
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
-use crate::obtain;
 use crate::world::World;
+use crate::{obtain, renewal};
 
 /// The new proof of the content, and the end of the lease; `None` if the content has changed, or if
 /// the answer took so long that it may have been purged since.
@@ -58,11 +58,19 @@ pub(super) fn begin(
         found.copy().is_some_and(|copy| is_of(version, &copy.object.head.headers.unpack()));
     let (world, version) = (world.clone(), version.clone());
     let asks = async move {
+        // A purge may have covered the redirect, so the origin is asked before its target.
+        let is_redirected = request.target().is_some();
+        let request = match is_redirected {
+            true => Box::pin(renewal::renewed(&world, &request)).await?,
+            false => request,
+        };
         let mut account = Account::open(request.arrived_at, Tier::Edge, Method::GET);
         let representation = obtain::run(&world, &request, false, &mut account).await.ok()?;
         let (permit, head) = (&representation.permit, representation.head());
         let (proof, until) = (permit.renews_from(head), permit.vouched_until());
         let (recheck, now) = (world.ledger.state().times().recheck(), world.host.now());
+        let proof =
+            if is_redirected { proof.older(Proof::at(request.arrived_at), now) } else { proof };
         let is_in_time = now <= until || proof.age_at(now) <= recheck;
         (is_in_time && is_of(&version, &head.headers)).then_some((proof, until))
     };

@@ -1,9 +1,10 @@
 //! The adaptive limits on the fills from one origin. `flow::adaptive` has the rules.
 
-use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use flow::adaptive::{AdaptiveLimit, Request};
+use flow::adaptive::{AdaptiveLimit, Load, MeshLimit, Request, Share};
 use model::limits::origins::{ORIGIN_QUEUE, ORIGIN_QUEUE_OVERLOADED};
 use model::{Moment, Path};
 use ports::Host;
@@ -21,23 +22,32 @@ const PAGE_EXTENSIONS: [&str; 7] = ["html", "htm", "php", "asp", "aspx", "jsp", 
 /// kind has a limit of its own.
 #[derive(Default)]
 pub(crate) struct AdaptiveLimits {
-    pages: Arc<OriginQueue<AdaptiveLimit>>,
-    files: Arc<OriginQueue<AdaptiveLimit>>,
+    pages: Arc<KindLimit>,
+    files: Arc<KindLimit>,
+}
+
+/// The limit on pages, or on files.
+#[derive(Default)]
+pub(crate) struct KindLimit {
+    pub(crate) queue: Arc<OriginQueue<AdaptiveLimit>>,
+    /// Whether a task reports this node's load.
+    pub(crate) is_reported: AtomicBool,
+    /// The limit of all nodes, if they report to this one.
+    pub(crate) mesh: Mutex<MeshLimit>,
 }
 
 impl AdaptiveLimits {
-    pub(crate) fn of(&self, path: &Path) -> &Arc<OriginQueue<AdaptiveLimit>> {
-        let is_page = extension(path).is_none_or(|it| PAGE_EXTENSIONS.contains(&it));
+    pub(crate) fn of(&self, is_page: bool) -> &Arc<KindLimit> {
         if is_page { &self.pages } else { &self.files }
     }
 
     pub(super) fn waiting(&self) -> u32 {
-        self.pages.lock().waiting() + self.files.lock().waiting()
+        self.pages.queue.lock().waiting() + self.files.queue.lock().waiting()
     }
 
     /// Adds what is known here to `sight`.
     pub(super) fn look(&self, now: Moment, sight: &mut Sight) {
-        for queue in [&self.pages, &self.files] {
+        for queue in [&self.pages.queue, &self.files.queue] {
             let mut state = queue.lock();
             sight.waiting += state.waiting();
             sight.refused += state.refused;
@@ -50,11 +60,28 @@ impl AdaptiveLimits {
     }
 }
 
+pub(crate) fn is_page(path: &Path) -> bool {
+    extension(path).is_none_or(|it| PAGE_EXTENSIONS.contains(&it))
+}
+
 pub(crate) fn extension(path: &Path) -> Option<&str> {
     path.without_query().rsplit_once('.').map(|(_, it)| it).filter(|it| !it.contains('/'))
 }
 
 impl OriginQueue<AdaptiveLimit> {
+    /// What to report of this queue; `None` while all responses are prompt.
+    pub(crate) fn take_load(&self, now: Moment) -> Option<Load> {
+        let mut state = self.lock();
+        let waiting = state.waiting();
+        state.capacity.take_load(now, waiting)
+    }
+
+    /// Takes this node's share of the mesh's limit.
+    pub(crate) fn set_share(self: &Arc<Self>, host: &Arc<dyn Host>, share: Option<Share>) {
+        self.lock().capacity.set_share(host.now(), share);
+        self.admit(host);
+    }
+
     /// Ends when a fill has waited in vain. While the queue shrinks, as after the pictures of one
     /// page, its turn will come.
     pub(crate) async fn timeout(self: &Arc<Self>, host: &Arc<dyn Host>) {
@@ -92,7 +119,7 @@ impl Capacity for AdaptiveLimit {
     }
 
     fn release(&mut self, now: Moment, Pending { request, is_sample }: Pending) {
-        if is_sample { self.answered(now, request) } else { self.forget(request) }
+        if is_sample { self.answered(now, request) } else { self.forget(now, request) }
     }
 }
 

@@ -113,7 +113,8 @@ impl<D: Device> Log<D> {
                 && let Some(record) = self.volume.record_at(place)?
             {
                 room -= bytes;
-                self.push(&record, place.ownership(), Reason::Copy(place))?;
+                let sums = record.body_sums(self.volume.layout.id);
+                self.push(&record, &sums, place.ownership(), Reason::Copy(place))?;
                 continue;
             }
             places.remove_at(print, place.at());

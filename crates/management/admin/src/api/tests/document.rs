@@ -100,6 +100,7 @@ fn elaborate() -> Value {
         ("stream_idle_timeout_seconds", json!(600)),
         ("long_poll_timeout_seconds", json!(300)),
         ("hedge", json!(true)),
+        ("direct", json!(true)),
         ("adaptive_concurrency", json!(false)),
         ("requests_max", json!(100)),
         ("sni", json!("www.example")),
@@ -125,7 +126,9 @@ fn elaborate() -> Value {
     written["versioned_files"] = json!(true);
     written["keep_versioned_files_seconds"] = json!(60);
     written["images"] = json!(true);
+    written["prefer"] = json!("nearest");
     written["nextjs_images"] = json!(false);
+    written["dns"] = json!("main");
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");
@@ -146,6 +149,7 @@ fn elaborate() -> Value {
     }
     written["default_cache_behavior"]["cache_policy"]["normalize_accept"] = json!(true);
     written["origins"][1]["rewrite_location"] = json!(true);
+    written["origins"][1]["follow_redirects"] = json!(["*.store.example", "minio:9000"]);
     written["rules"] = json!([{ "challenge": true }]);
     written["origin_budget"] = json!({ "requests_per_second": 50 });
     written["challenge"] = json!({});

@@ -26,6 +26,7 @@ use crate::rules::Rule;
     components(schemas(
         Problem, CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, model::AddressSet,
         model::Notification,
+        model::dns_provider::DnsProvider,
         model::RedirectList
     )),
     modifiers(&Bearer),

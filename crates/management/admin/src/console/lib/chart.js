@@ -5,8 +5,8 @@ import { h, patch, svg } from "./dom.js";
 import * as format from "./format.js";
 
 const DAY = 86_400;
-const HEIGHT = 200;
-const [TOP, RIGHT, BOTTOM, LEFT] = [22, 8, 22, 66];
+const HEIGHT = 180;
+const [TOP, RIGHT, BOTTOM, LEFT] = [22, 8, 22, 58];
 /** Distances between the labels of the time axis, in seconds. */
 const TICKS = [
   10,
@@ -28,12 +28,11 @@ const TICK_WIDTH = 64;
 const MARK_LABEL_WIDTH = 56;
 
 /** The values of the grid lines: round numbers from 0 to at least `max`. */
-function gridValues(max, isBinary, isRate) {
-  const per = isRate && max > 0 ? ([1, 60, 3_600].find((one) => max * one >= 1) ?? DAY) : 1;
-  const unit = isBinary ? 1024 ** Math.floor(Math.log2(Math.max(1, max)) / 10) : 1 / per;
+function gridValues(max, isBinary) {
+  const unit = isBinary ? 1024 ** Math.floor(Math.log2(Math.max(1, max)) / 10) : 1;
   const least = (max || 1) / unit / 4;
   const power = 10 ** Math.floor(Math.log10(least));
-  const step = unit * power * [1, 2, 2.5, 5, 10].find((factor) => factor * power >= least);
+  const step = unit * power * [1, 2, 5, 10].find((factor) => factor * power >= least);
   return Array.from({ length: Math.ceil((max || 1) / step) + 1 }, (_, at) => at * step);
 }
 
@@ -49,7 +48,7 @@ export class Chart {
 
   /**
    * Each of `series` has a `name`, a `color`, and a `value` from a step and its length in seconds.
-   * `write` formats a value.
+   * `write` formats a value. Stacked bars show whole numbers.
    */
   constructor(options) {
     this.#options = options;
@@ -73,18 +72,13 @@ export class Chart {
   }
 
   /** Shows a response of `/v1/timeline`. */
-  update({ steps, marks, now, step_seconds: seconds }) {
-    // The last step is not complete, and counts as a rate of its time so far.
-    const length = (step) => Math.min(seconds, now + 1 - step.began);
+  update({ steps, marks, step_seconds: seconds }) {
     const series = this.#options.series
-      .map((one) => ({
-        ...one,
-        values: steps.map((step) => one.value(step, length(step)) ?? null),
-      }))
+      .map((one) => ({ ...one, values: steps.map((step) => one.value(step, seconds) ?? null) }))
       .filter((one) => !one.isRare || one.values.some(Boolean));
     this.#data = { begins: steps.map((step) => step.began), seconds, marks, series };
     const entry = ({ name, color }) => h("li", h("i", { class: color }), name);
-    patch(this.#legend, this.#options.series.length > 1 && series.map(entry));
+    patch(this.#legend, series.length > 1 && series.map(entry));
     this.#render();
   }
 
@@ -119,11 +113,11 @@ export class Chart {
     const width = this.#plot.clientWidth;
     if (!this.#data || width === 0) return;
     const { begins, seconds, series } = this.#data;
-    const { isStacked, isBinary, write, max } = this.#options;
+    const { isStacked, isBinary, write } = this.#options;
     const heights = isStacked
       ? begins.map((_, at) => series.reduce((sum, one) => sum + one.values[at], 0))
       : series.flatMap((one) => one.values);
-    const grid = gridValues(max ?? Math.max(0, ...heights), isBinary, write === format.rate);
+    const grid = gridValues(Math.max(isStacked ? 4 : 0, ...heights), isBinary);
     const step = (width - LEFT - RIGHT) / begins.length;
     const scale = {
       step,
@@ -138,11 +132,7 @@ export class Chart {
         y1: scale.y(value),
         y2: scale.y(value),
       }),
-      svg(
-        "text",
-        { x: LEFT - 8, y: scale.y(value) + 4, "text-anchor": "end" },
-        write(value, Math.max(0, ...heights)),
-      ),
+      svg("text", { x: LEFT - 8, y: scale.y(value) + 4, "text-anchor": "end" }, write(value)),
     ];
     const at = begins.indexOf(this.#selected);
     const cursor = {

@@ -9,6 +9,8 @@ const ICONS = {
   refresh: "M20 12a8 8 0 1 1-3-6.2M18 2v5h-5",
   search: "M10 4a6 6 0 1 0 0 12a6 6 0 0 0 0-12M15 15l5 5",
   list: "M4 6h16M4 12h16M4 18h10",
+  archive: "M3 5h18v4H3zM5 9v10h14V9M10 13h4",
+  bell: "M6 17v-6a6 6 0 0 1 12 0v6l2 1H4zM10 21h4",
   key: "M8 11a4.5 4.5 0 1 0 0 9a4.5 4.5 0 0 0 0-9M11 12l9-8M16 8l3 3",
   clock: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 2",
   good: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M8 12l3 3l5-6",
@@ -63,7 +65,8 @@ function update(present, wanted) {
     return;
   }
   for (const name of present.getAttributeNames()) {
-    if (!wanted.hasAttribute(name)) present.removeAttribute(name);
+    // The user opens `details`.
+    if (!wanted.hasAttribute(name) && name !== "open") present.removeAttribute(name);
   }
   for (const { name, value } of wanted.attributes) {
     if (name === "style") present.style.cssText = value;

@@ -20,9 +20,9 @@ const known =
 
 export const number = known(whole.format);
 export const compact = known((value) => short.format(value < 10 ? value.toFixed(2) : value));
-/** In the unit of time in which `largest` is at least one. */
-export const rate = known((value, largest = value) => {
-  const seconds = [1, 60, 3_600].find((one) => largest * one >= 1) ?? (largest ? 86_400 : 1);
+/** In the unit of time in which it is at least one. */
+export const rate = known((value) => {
+  const seconds = [1, 60, 3_600].find((one) => value * one >= 1) ?? (value ? 86_400 : 1);
   return `${compact(value * seconds)}/${{ 1: "s", 60: "min", 3600: "h", 86400: "day" }[seconds]}`;
 });
 export const percent = known((value) =>

@@ -32,6 +32,9 @@ export function card(title, ...children) {
 export const empty = (title, ...next) =>
   h("div", { class: "empty" }, h("strong", title), h("p", next));
 
+/** What only some want to see, behind one line. */
+export const folded = (summary, ...children) => h("details", h("summary", summary), children);
+
 export const loading = () => h("p", { class: "muted" }, "Loading…");
 
 export const tile = (label, value, note, tone = "") =>

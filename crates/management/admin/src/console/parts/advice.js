@@ -3,7 +3,7 @@
 import { get, send } from "../lib/api.js";
 import { confirm } from "../lib/dialog.js";
 import { h, patch } from "../lib/dom.js";
-import { badge, button, card, empty, loading, muted } from "../lib/widgets.js";
+import { badge, button, card, empty, folded, loading, muted } from "../lib/widgets.js";
 import { differences, explainConflict, rolloutWarning } from "./resource.js";
 
 /** All nodes send their samples for it, so it is asked for rarely. */
@@ -21,7 +21,7 @@ export function adviceCard(page, name) {
     await confirm({
       title: `Apply this advice to ${name}?`,
       body: [
-        differences(advice.differences),
+        h("p", `For ${advice.paths}: ${advice.change}.`),
         await rolloutWarning([change]).catch((error) => page.report(error)),
         h(
           "p",
@@ -29,6 +29,7 @@ export function adviceCard(page, name) {
           h("code", "shoal apply"),
           " undoes this.",
         ),
+        folded("As TOML", differences(advice.differences)),
       ],
       action: "Apply",
       run: () =>

@@ -23,7 +23,7 @@ export async function check(page, domains, origin) {
   );
 }
 
-function urlOf({ domain_name: name, protocol_policy, http_port, https_port, origin_path }) {
+export function urlOf({ domain_name: name, protocol_policy, http_port, https_port, origin_path }) {
   const [scheme, port, usual] =
     protocol_policy === "https-only" ? ["https", https_port, 443] : ["http", http_port, 80];
   const host = /^[^[]*:/.test(name) ? `[${name}]` : name;

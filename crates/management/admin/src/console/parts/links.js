@@ -10,6 +10,6 @@ export const resourceUrl = (kind, name) => segments`#/resources/${kind}/${name}`
 
 /** `(others)` stands for the sites that a node does not count one by one. */
 export const siteLink = (name) => (name.startsWith("(") ? name : link(siteUrl(name), name));
-export const urlLink = (url) => link(withQuery("#/inspect", { url }), url);
+export const urlLink = (url, text = url) => link(withQuery("#/inspect", { url }), text);
 
 export const nodeLink = (page, name) => (page.can("read", true) ? link(nodeUrl(name), name) : name);

@@ -12,6 +12,8 @@ export function resourceHeading(page, kind, name, about, ...controls) {
   const isSite = kind === "distribution";
   const tabs = [
     isSite && ["Traffic", siteUrl(name)],
+    isSite && ["Cache", `${siteUrl(name)}/cache`],
+    isSite && ["Health", `${siteUrl(name)}/health`],
     isSite && page.can("write") && ["Settings", settingsUrl(name)],
     ["Configuration", resourceUrl(kind, name)],
     ["History", `${resourceUrl(kind, name)}/history`],

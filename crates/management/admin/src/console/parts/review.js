@@ -4,8 +4,10 @@ import { get, send } from "../lib/api.js";
 import { confirm } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import * as toml from "../lib/toml.js";
-import { notice } from "../lib/widgets.js";
+import { folded, notice } from "../lib/widgets.js";
+import { changeSentences } from "./change-text.js";
 import { differences, explainConflict, resourcePath, rolloutWarning } from "./resource.js";
+import { withRuleNames } from "./rule-text.js";
 
 const RETRY = "Submit the form again.";
 
@@ -13,11 +15,11 @@ const RETRY = "Submit the form again.";
 const withoutPlace = ({ message }) => message.replace(/^site\[0\]\.?:? ?/, "");
 
 /**
- * Reviews and writes `site`, which has the keys of a site's file. `version` is the one that it was
- * made from, if it exists. `notes` are shown too, `isExpected` hides warnings, and `first` runs
+ * Reviews and writes `site`, which has the keys of a site's file. It was made from the document
+ * `before` with this `version`, if it exists. `notes` are shown too, `isExpected` hides warnings, and `first` runs
  * before the write. Resolves to null if the user cancels.
  */
-export async function review(site, { version, notes, isExpected = () => false, first }) {
+export async function review(site, { before, version, notes, isExpected = () => false, first }) {
   const text = toml.file("site", site);
   const report = await send("POST", "/v1/site-file/check", { toml: text });
   if (report.error) throw new Error(withoutPlace(report.error));
@@ -28,15 +30,24 @@ export async function review(site, { version, notes, isExpected = () => false, f
   if (planned && planned.change.if_version !== version) explainConflict({ status: 412 }, RETRY);
   const changes = report.changes.map(({ change }) => change);
   const warnings = report.warnings.map(withoutPlace).filter((one) => !isExpected(one));
+  const after = planned?.change.document;
+  const sentences = version
+    ? changeSentences(before, after ?? before)
+    : [`Serve ${site.domains.join(", ")} from ${site.origin}${site.https ? ", with HTTPS" : ""}.`];
   return confirm({
     title: `${version ? "Change" : "Create"} the site ${site.name}?`,
     body: [
-      version
-        ? planned && differences(planned.differences)
-        : h("pre", { class: "file", tabindex: 0 }, text),
+      sentences.map((one) => h("p", one)),
       notes,
-      warnings.map((warning) => notice("warning", warning)),
+      warnings.map((warning) => notice("warning", withRuleNames(warning, after ?? site))),
       await rolloutWarning(changes),
+      planned &&
+        folded(
+          "As TOML",
+          version
+            ? differences(planned.differences)
+            : h("pre", { class: "file", tabindex: 0 }, text),
+        ),
     ],
     action: "Apply",
     async run() {
@@ -52,6 +63,7 @@ export async function review(site, { version, notes, isExpected = () => false, f
 /** Reviews and writes what `edit` does to the present document of the site `name`. */
 export async function change(name, edit, options) {
   const { document: site, version } = await get(resourcePath("distribution", name));
+  const before = structuredClone(site);
   await edit(site);
-  return review(site, { version, ...options });
+  return review(site, { before, version, ...options });
 }

@@ -73,3 +73,13 @@ export function sentence({ name: _name, mode: _mode, when: { not, ...when } = {}
   const action = format.capitalized(phrases(ACTIONS, actions).join(" and "));
   return `${action}${conditions && ` if ${conditions}`}${exceptions && `, unless ${exceptions}`}.`;
 }
+
+/** The name by which logs, metrics and commands know the rule at the place `at`. */
+export const ruleName = (rule, at) => rule.name ?? `rule-${at + 1}`;
+
+/** A warning names rules by their place in the site's file. */
+export const withRuleNames = (text, { rules = [] }) =>
+  text.replace(/\brules\[(\d+)\](\.?)/g, (_, at, dot) => {
+    const name = ruleName(rules[at] ?? {}, Number(at));
+    return `the rule ${name}${dot && ", "}`;
+  });

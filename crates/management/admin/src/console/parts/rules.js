@@ -9,6 +9,7 @@ import {
   card,
   field,
   fields,
+  folded,
   form,
   input,
   loading,
@@ -20,10 +21,12 @@ import {
 import { certificatesFor } from "./https.js";
 import { addUsers, redirectToHttps, removableUsers, requireHttps } from "./passwords.js";
 import { formOf, RULE_FORMS, ruleFrom } from "./rule-forms.js";
-import { sentence } from "./rule-text.js";
+import { ruleName, sentence } from "./rule-text.js";
 
 /** Longer lists are for the TOML editor. */
 const LISTED_MAX = 50;
+/** Only this preset has rules. A site does not store its preset, so they are known by their names. */
+const isOfPreset = ({ name }) => /^wordpress-(forms|menus|rest|rest-route)$/.test(name);
 const MODES = { off: "off", count: "only counts" };
 
 /** Adds `rule` to the end or, with `isFirst`, where no other rule answers instead. */
@@ -68,9 +71,18 @@ export class Rules {
 
   show({ rules = [] }) {
     const items = rules.slice(0, LISTED_MAX).map((rule, at) => this.#item(rule, at, rules.length));
+    const [own, preset] = [false, true].map((is) =>
+      items.filter((_, at) => isOfPreset(rules[at]) === is),
+    );
     patch(
       this.#list,
-      items.length > 0 ? h("ul", { class: "settings" }, items) : muted("No rules yet."),
+      preset.length > 0 &&
+        folded(
+          `${preset.length} rules of the WordPress preset purge pages when an editor saves`,
+          h("ul", { class: "settings" }, preset),
+        ),
+      own.length > 0 && h("ul", { class: "settings" }, own),
+      items.length === 0 && muted("No rules yet."),
       rules.length > LISTED_MAX && muted(`${rules.length - LISTED_MAX} more are in Configuration.`),
     );
   }
@@ -86,7 +98,7 @@ export class Rules {
       "li",
       h(
         "span",
-        rule.name && h("strong", `${rule.name}: `),
+        h("strong", `${ruleName(rule, at)}: `),
         sentence(rule),
         " ",
         rule.mode && badge("warning", MODES[rule.mode]),

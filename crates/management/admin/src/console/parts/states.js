@@ -21,9 +21,8 @@ export function nodeState(node) {
 
 /** The same for an origin of `/v1/origins`. `troubles` are those of `/v1/traffic`. */
 export function originState(origin, troubles) {
-  const id = origin.origin === "origin" ? "" : `${origin.origin} `;
-  const trouble = `the origin ${id}of ${origin.distribution} fails`;
-  if (origin.avoided_by.length > 0 || troubles.some(({ what }) => what.startsWith(trouble)))
+  const trouble = `origin/${origin.distribution}/${origin.origin}`;
+  if (origin.avoided_by.length > 0 || troubles.some(({ id }) => id === trouble))
     return ["bad", "failing"];
   return origin.requests.origin > 0 ? ["good", "healthy"] : ["", "not asked yet"];
 }

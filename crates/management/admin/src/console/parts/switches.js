@@ -10,6 +10,17 @@ const AI_CRAWLERS = `GPTBot OAI-SearchBot ClaudeBot Claude-SearchBot anthropic-a
   cohere-training-data-crawler Google-CloudVertexBot AI2Bot Diffbot ImagesiftBot img2dataset omgili
   Webzio-Extended PanguBot Timpibot YouBot DuckAssistBot FirecrawlAgent`.split(/\s+/);
 
+const MAINTENANCE_PAGE = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<meta name="color-scheme" content="light dark">
+<title>Down for maintenance</title>
+<body style="max-width: 32rem; margin: 25vh auto; padding: 0 1rem; font: 1.1rem/1.5 system-ui">
+<h1>Down for maintenance</h1>
+<p>This site will be back soon. Please try again in a few minutes.</p>
+`;
+
 /** A rule that is switched off stays, so that it keeps what the user has changed in it. */
 function ruleSwitch(rule) {
   const find = (site) => site.rules?.find((one) => one.name === rule.name);
@@ -24,10 +35,11 @@ function ruleSwitch(rule) {
 
 const SWITCHES = {
   Maintenance: {
-    about: "Viewers get 503. Change its rule for another text, or to let your own address in.",
+    about:
+      "Viewers get a page with 503. Change its rule for another text, or to let your own address in.",
     ...ruleSwitch({
       name: "maintenance",
-      respond: { status: 503, body: "This site is down for maintenance. Please try again soon." },
+      respond: { status: 503, body: MAINTENANCE_PAGE, content_type: "text/html; charset=utf-8" },
     }),
   },
   "Access logs": {

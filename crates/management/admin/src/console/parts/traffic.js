@@ -1,25 +1,23 @@
-// The figures, charts and top URLs of the mesh or of one site, for the time range in the URL.
+// The figures, charts and rankings of the mesh or of one site, for the time range in the URL.
 
 import { get } from "../lib/api.js";
 import { Chart } from "../lib/chart.js";
 import { saveCsv } from "../lib/csv.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
-import { numeric, Table, text } from "../lib/table.js";
+import { numeric } from "../lib/table.js";
 import {
   badge,
   button,
   card,
   columns,
-  empty,
+  meter,
   notice,
   segmented,
-  select,
   silent,
   tile,
 } from "../lib/widgets.js";
-import { urlLink } from "./links.js";
-import { rankingCard } from "./ranking.js";
+import { rankings } from "./ranking.js";
 
 const RANGES = {
   1: "1 min",
@@ -32,15 +30,9 @@ const RANGES = {
   43200: "30 d",
   571680: "13 mo",
 };
-const RANKS = {
-  requests: "by requests",
-  misses: "by misses",
-  bytes: "by bytes",
-  errors: "by 5xx",
-  slow: "by slow responses",
-};
-/** Nodes keep top URLs and totals for an hour, in whole minutes, of which the last is short. */
-const DETAIL_MINUTES = [5, 60];
+/** The steps of ranges for which the API's own would be finer, in seconds. */
+const STEPS = { 1440: 3_600, 10080: 86_400 };
+const STEP_NAMES = { 5: "5 s", 60: "minute", 900: "15 minutes", 3600: "hour", 86400: "day" };
 /** Minutes, and the age in seconds of the first request up to which they are shown. */
 const SHORT_RANGES = [
   [1, 120],
@@ -51,19 +43,11 @@ const POLL_SECONDS = 5;
 const { share, percent } = format;
 
 const hits = ({ outcomes }) => (outcomes.hit ?? 0) + (outcomes.stale ?? 0);
-/** A request that failed has spared the origin nothing. */
-const offload = ({ requests, outcomes, origin_requests }) => {
-  const served = requests - (outcomes.failed ?? 0);
-  return served > 0 ? Math.max(0, 100 - share(origin_requests, served)) : null;
-};
-const perSecond =
+/** The API counts the bytes of origins only in steps of a minute or more. */
+const hasOriginBytes = (seconds) => seconds >= 60;
+const counted =
   (group) =>
-  ([name, color, isRare]) => ({
-    name,
-    color,
-    isRare,
-    value: (step, seconds) => (step[group][name] ?? 0) / seconds,
-  });
+  ([name, color, isRare]) => ({ name, color, isRare, value: (step) => step[group][name] ?? 0 });
 
 const OUTCOMES = [
   ["hit", "green"],
@@ -88,18 +72,36 @@ const QUANTILES = [
   ["p99", "violet"],
 ];
 
+const fromOrigin = (step, seconds) =>
+  hasOriginBytes(seconds) ? Math.min(step.origin_bytes, step.bytes) : 0;
+
+/** The titles of stacked charts are followed by the length of a step. */
 const CHARTS = [
   {
-    title: "Requests by cache result",
+    title: "Requests",
     isStacked: true,
-    write: format.rate,
-    series: OUTCOMES.map(perSecond("outcomes")),
+    write: format.compact,
+    series: OUTCOMES.map(counted("outcomes")),
+  },
+  {
+    title: "Bytes sent",
+    isStacked: true,
+    isBinary: true,
+    write: format.bytes,
+    series: [
+      {
+        name: "from Shoal",
+        color: "green",
+        value: (step, seconds) => step.bytes - fromOrigin(step, seconds),
+      },
+      { name: "from the origin", color: "blue", isRare: true, value: fromOrigin },
+    ],
   },
   {
     title: "Status classes",
     isStacked: true,
-    write: format.rate,
-    series: STATUSES.map(perSecond("statuses")),
+    write: format.compact,
+    series: STATUSES.map(counted("statuses")),
   },
   {
     title: "Time to first byte",
@@ -109,19 +111,6 @@ const CHARTS = [
       color,
       value: (step) => step[`${name}_ms`],
     })),
-  },
-  {
-    title: "Bytes sent",
-    isStacked: true,
-    isBinary: true,
-    write: (value) => `${format.bytes(value)}/s`,
-    series: [{ name: "to viewers", color: "blue", value: (step, seconds) => step.bytes / seconds }],
-  },
-  {
-    title: "Origin offload",
-    max: 100,
-    write: percent,
-    series: [{ name: "offload", color: "green", value: offload }],
   },
 ];
 
@@ -137,7 +126,32 @@ export const VOLUME_COLUMNS = [
   numeric("Sent", (one) => one.bytes, format.bytes),
 ];
 
-function tiles(total) {
+/** What the origins were spared. A request that failed has spared them nothing. */
+function savings({ total, step_seconds: seconds }, origins) {
+  const part = (saved, all, write, noun) =>
+    h(
+      "div",
+      { class: "saving" },
+      h("strong", percent(share(saved, all))),
+      h("span", `of ${noun}`),
+      h("span", { class: "muted" }, write(saved)),
+      meter(saved, all),
+    );
+  const served = total.requests - (total.outcomes.failed ?? 0);
+  // The requests to an origin include those that have failed, and their retries.
+  const requests = Math.max(
+    served - total.origin_requests,
+    total.outcomes.failed ? hits(total) : 0,
+  );
+  const bytes = requests > 0 ? Math.max(0, total.bytes - total.origin_bytes) : 0;
+  return [
+    h("h2", `Shoal saved ${origins}`),
+    part(requests, total.requests, format.number, "requests"),
+    hasOriginBytes(seconds) && part(bytes, total.bytes, format.bytes, "bytes"),
+  ];
+}
+
+function tiles({ total, now }) {
   const status = (name, label, tone, limit) => {
     const part = share(total.statuses[name], total.requests);
     return tile(
@@ -148,16 +162,16 @@ function tiles(total) {
     );
   };
   return [
-    tile("Requests", format.compact(total.requests), `${format.bytes(total.bytes)} sent`),
+    tile(
+      "Requests",
+      format.compact(total.requests),
+      `${format.rate(total.requests / (now + 1 - total.began))} on average`,
+    ),
+    tile("Sent", format.bytes(total.bytes), "to viewers"),
     tile(
       "Edge hit ratio",
       percent(share(hits(total), total.requests)),
       format.count(hits(total), "hit"),
-    ),
-    tile(
-      "Origin offload",
-      percent(offload(total)),
-      `${format.number(total.origin_requests)} to origins`,
     ),
     tile(
       "p95 first byte",
@@ -203,124 +217,65 @@ async function fittingRange(distribution) {
 }
 
 /**
- * Returns the elements for a view to place. `onTraffic` gets each response of `/v1/traffic`, and
- * the range that this covers in words. `firstRun` returns what to show while there is no traffic.
+ * Returns the control for the range, and the elements that it governs. `onTimeline` gets each response
+ * of `/v1/timeline`. `firstRun` returns what to show while there is no traffic.
  */
-export function trafficPanel(page, distribution, { onTraffic, firstRun }) {
+export function trafficPanel(page, distribution, { onTimeline, firstRun }) {
   let chosen = Object.keys(RANGES).find((one) => one === page.query.get("range"));
-  let by = Object.keys(RANKS).find((one) => one === page.query.get("by")) ?? "requests";
   let steps = [];
-  const ranking = rankingCard(page, distribution, () => refresh());
+  const ranked = rankings(distribution);
   const charts = CHARTS.map((options) => new Chart(options));
-  const [wide, ...narrow] = charts.map((chart, at) =>
-    card(
-      [
-        CHARTS[at].title,
-        at === 0 && button("Export traffic", () => saveSteps(distribution, steps)),
-      ],
-      chart.element,
-    ),
-  );
+  const titles = CHARTS.map(({ title }) => h("span", title));
+  const save = button("CSV", () => saveSteps(distribution, steps), "quiet small");
+  save.ariaLabel = "Export traffic";
+  const cards = charts.map((chart, at) => card([titles[at], at === 0 && save], chart.element));
   const notes = h("div", { class: "stack" });
+  const saved = h("section", { class: "card savings" });
   const figures = h("div", { class: "tiles" });
   const plots = h(
     "div",
     { class: "stack", hidden: true },
+    saved,
     figures,
-    wide,
-    columns(narrow),
-    ranking.element,
+    columns(cards),
+    ranked.element,
   );
-  const urlsNote = h("span", { class: "muted" });
-  const urls = new Table({
-    label: "Top URLs",
-    pageSize: 10,
-    columns: [
-      text(
-        "URL",
-        (one) => one.url,
-        (one) => urlLink(one.url),
-        "wrap",
-      ),
-      numeric(
-        "Total",
-        (one) => one.count,
-        (value) => (by === "bytes" ? format.bytes : format.number)(value),
-      ),
-    ],
-    empty: () => empty("No such URLs", "URLs appear here as viewers request them."),
-  });
-  const marks = new Table({
-    label: "Purges and changes",
-    pageSize: 10,
-    columns: [
-      { title: "Time", cell: (one) => format.moment(one.at) },
-      { title: "Kind", cell: (one) => badge(one.kind === "purge" ? "warning" : "info", one.kind) },
-      {
-        title: "What",
-        class: "wrap",
-        cell: (one) => [one.what, one.count > 1 && ` (and ${format.number(one.count - 1)} more)`],
-      },
-    ],
-    empty: () =>
-      empty("None in this range", "Purges and changes are marked in the charts, and listed here."),
-  });
   const range = segmented("Time range", "range", RANGES, chosen, (value) => {
     chosen = value;
     page.setQuery({ range: value });
     refresh();
   });
-  const onchange = ({ target }) => {
-    by = target.value;
-    page.setQuery({ by });
-    refresh();
-  };
 
   const refresh = page.poll(POLL_SECONDS, async () => {
     const minutes = chosen ?? (await fittingRange(distribution));
     if (!chosen) range.querySelector(`[value="${minutes}"]`).checked = true;
-    const detailMinutes = Math.min(Math.max(minutes, DETAIL_MINUTES[0]), DETAIL_MINUTES[1]);
-    const [timeline, traffic] = await Promise.all([
-      get("/v1/timeline", { minutes, distribution }),
-      get("/v1/traffic", { minutes: detailMinutes, by, distribution }),
-      ranking.load(minutes),
-    ]);
+    const query = { minutes, distribution, step_seconds: STEPS[minutes] };
+    const timeline = await get("/v1/timeline", query);
+    const { total, partial, uncounted_requests: uncounted } = timeline;
     steps = timeline.steps;
-    const uncounted = Math.max(traffic.uncounted_requests, timeline.uncounted_requests);
-    plots.hidden = timeline.total.requests === 0;
+    plots.hidden = total.requests === 0;
     patch(
       notes,
       silent(timeline.silent),
-      timeline.partial.length > 0 &&
+      partial.length > 0 &&
         notice(
           "warning",
-          `Requests are missing: ${format.names(timeline.partial)} count only 1,000 sites one by one.`,
+          `Requests are missing: ${format.names(partial)} count only 1,000 sites one by one.`,
         ),
       uncounted > 0 &&
         notice("warning", `${format.number(uncounted)} requests came too fast to be counted.`),
       plots.hidden && (await firstRun()),
     );
-    patch(figures, tiles(timeline.total));
-    for (const chart of charts) chart.update(timeline);
-    marks.update(timeline.marks.toReversed());
-    urls.update(traffic.urls);
-    patch(urlsNote, `last ${RANGES[detailMinutes]}`);
-    onTraffic(traffic, `last ${RANGES[detailMinutes]}`);
+    patch(saved, savings(timeline, distribution ? "the origin" : "the origins"));
+    patch(figures, tiles(timeline));
+    CHARTS.forEach(({ title, isStacked }, at) => {
+      patch(titles[at], title, isStacked && ` per ${STEP_NAMES[timeline.step_seconds]}`);
+      charts[at].update(timeline);
+    });
+    onTimeline?.(timeline);
+    // A week's last day is not over, and the API would take a part of one more for it.
+    const hours = Math.floor((timeline.now - total.began) / 3_600);
+    await ranked.load(STEPS[minutes] === 86_400 ? 60 * hours : minutes, total.began);
   });
-
-  return {
-    range,
-    charts: [notes, plots],
-    lists: columns(
-      card(
-        [
-          "Top URLs",
-          urlsNote,
-          select({ "aria-label": "Order of URLs", name: "by", onchange }, RANKS, by),
-        ],
-        urls.element,
-      ),
-      card("Purges and changes", marks.element),
-    ),
-  };
+  return { range, elements: [notes, plots] };
 }

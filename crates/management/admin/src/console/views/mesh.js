@@ -1,10 +1,24 @@
 // The picture of the mesh, and the list of its nodes.
 
-import { get } from "../lib/api.js";
+import { get, send } from "../lib/api.js";
+import { confirm } from "../lib/dialog.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import { numeric, Table, text } from "../lib/table.js";
-import { badge, card, command, heading, loading, muted, silent, tile } from "../lib/widgets.js";
+import {
+  badge,
+  button,
+  card,
+  command,
+  field,
+  heading,
+  input,
+  loading,
+  muted,
+  notice,
+  silent,
+  tile,
+} from "../lib/widgets.js";
 import { nodeLink } from "../parts/links.js";
 import { regionsCard } from "../parts/regions.js";
 import { nodeState, originState } from "../parts/states.js";
@@ -46,17 +60,40 @@ function tiles({ nodes, leader, log }, links) {
 function nextStep({ nodes, quorum_warning: warning }, links) {
   if (warning) return h("p", `The quorum is at risk: ${warning}.`);
   if (nodes.length === 1)
-    return h(
-      "p",
-      muted(
-        "One node has all three tiers. To add a machine, run this here, and the command that it prints there:",
-      ),
-      command("shoal invite"),
-    );
+    return h("p", muted("One node has all three tiers. Invite another to add a machine."));
   return links.length === 0 && h("p", muted("Lines appear when viewers send requests to an edge."));
 }
 
+/** Makes an invitation, and shows its command in `place`. */
+async function invite(place) {
+  const made = await confirm({
+    title: "Invite a node?",
+    body: [
+      h("p", "You get a command that one machine can use to join, within an hour."),
+      field("Name", input({ name: "name", placeholder: "optional" })),
+    ],
+    action: "Invite",
+    run: ({ name }) => send("POST", "/v1/invites", { name: name.trim() || undefined }),
+  });
+  if (!made) return;
+  const isLocal = made.addresses.every((one) => /^(127\.|\[::1\])/.test(one));
+  patch(
+    place,
+    notice(
+      "good",
+      `Run this on the new machine, which becomes ${made.name}. It is shown only once.`,
+      command(made.command),
+    ),
+    notice(
+      isLocal ? "warning" : "info",
+      `That machine must reach ${format.names(made.addresses)} over UDP.`,
+      isLocal && " For other machines than this one, start the node with --listen and --advertise.",
+    ),
+  );
+}
+
 export function mesh(page) {
+  const invitation = h("div", { class: "stack", role: "status" });
   const figures = h("div", { class: "tiles" });
   const picture = h(
     "div",
@@ -127,7 +164,12 @@ export function mesh(page) {
     refresh();
   });
   return [
-    heading("Mesh", "A request goes from left to right, until a cache has the response."),
+    heading(
+      "Mesh",
+      "A request goes from left to right, until a cache has the response.",
+      page.can("admin", true) && button("Invite a node…", () => invite(invitation)),
+    ),
+    invitation,
     figures,
     card(["Traffic between tiers", muted("requests per second, last 30 s")], picture, hint),
     card(["Nodes", nodes.filter(page, "Filter nodes")], nodes.element),

@@ -4,25 +4,12 @@ import { get } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import { Table, text } from "../lib/table.js";
-import { card, columns, empty, heading, link, notice } from "../lib/widgets.js";
+import { badge, card, columns, empty, heading, link, muted, notice } from "../lib/widgets.js";
 import { firstSteps } from "../parts/first-run.js";
-import { siteLink } from "../parts/links.js";
-import { notificationsCard } from "../parts/notifications.js";
 import { trafficPanel, VOLUME_COLUMNS } from "../parts/traffic.js";
 import { verdict } from "../parts/verdict.js";
 
-/** What `/v1/status` knows to be wrong beyond the troubles of `/v1/traffic`. */
-function meshTroubles({ leader, nodes }) {
-  const fenced = nodes.filter((node) => node.alive && node.fenced).map((node) => node.name);
-  return [
-    !leader && "the mesh has no leader: serving goes on, but purges and changes wait",
-    leader &&
-      fenced.length > 0 &&
-      `${format.names(fenced)} ${fenced.length > 1 ? "have" : "has"} no lease`,
-  ]
-    .filter(Boolean)
-    .map((what) => ({ what }));
-}
+const POLL_SECONDS = 5;
 
 function allIsWell({ nodes, distributions }) {
   const up = format.count(nodes.filter((node) => node.alive).length, "node");
@@ -33,38 +20,35 @@ function allIsWell({ nodes, distributions }) {
 
 export function overview(page) {
   const top = h("div", { class: "stack", role: "status" });
-  const notes = [h("span", { class: "muted" }), h("span", { class: "muted" })];
-  const volumes = (label, cell) =>
-    new Table({
-      label,
-      pageSize: 10,
-      columns: [
-        text(
-          "Name",
-          (one) => one.name,
-          (one) => cell(one.name),
-        ),
-        ...VOLUME_COLUMNS,
-      ],
-      empty: () => empty("No requests", "The totals appear with the first request."),
-    });
-  const [sites, regions] = [volumes("Busiest sites", siteLink), volumes("Regions", String)];
-  const showVerdict = async () => {
-    const [status, { rollouts }] = await Promise.all([get("/v1/status"), get("/v1/rollouts")]);
+  const regions = new Table({
+    label: "Regions",
+    pageSize: 10,
+    columns: [text("Name", (one) => one.name), ...VOLUME_COLUMNS],
+    empty: () => empty("No requests", "The totals appear with the first request."),
+  });
+  const marks = new Table({
+    label: "Purges and changes",
+    pageSize: 10,
+    columns: [
+      { title: "Time", cell: (one) => format.moment(one.at) },
+      { title: "Kind", cell: (one) => badge(one.kind === "purge" ? "warning" : "info", one.kind) },
+      {
+        title: "What",
+        class: "wrap",
+        cell: (one) => [one.what, one.count > 1 && ` (and ${format.number(one.count - 1)} more)`],
+      },
+    ],
+    empty: () =>
+      empty("None in this range", "Purges and changes are marked in the charts, and listed here."),
+  });
+  page.poll(POLL_SECONDS, async () => {
+    const [traffic, status, { rollouts }] = await Promise.all(
+      ["/v1/traffic?minutes=60", "/v1/status", "/v1/rollouts"].map((path) => get(path)),
+    );
     const running = rollouts.filter((one) => one.state === "running");
     patch(
       top,
-      verdict(
-        page,
-        {
-          ...latest,
-          troubles: [
-            ...latest.troubles,
-            ...(latest.troubles.some(({ id }) => id === "quorum") ? [] : meshTroubles(status)),
-          ],
-        },
-        allIsWell(status),
-      ),
+      verdict(page, traffic, allIsWell(status)),
       running.length > 0 &&
         notice(
           "info",
@@ -72,25 +56,19 @@ export function overview(page) {
           " in progress.",
         ),
     );
-  };
-  let latest;
-  const onTraffic = (traffic, range) => {
-    latest = traffic;
-    sites.update(traffic.distributions.toSorted((a, b) => b.requests - a.requests));
     regions.update(traffic.regions.filter((one) => one.requests > 0));
-    for (const note of notes) patch(note, range);
-    page.load(showVerdict);
-  };
-  const panel = trafficPanel(page, null, { onTraffic, firstRun: () => firstSteps(page) });
+  });
+  const panel = trafficPanel(page, null, {
+    onTimeline: (timeline) => marks.update(timeline.marks.toReversed()),
+    firstRun: () => firstSteps(page),
+  });
   return [
     heading("Overview", null, panel.range),
     top,
-    panel.charts,
+    panel.elements,
     columns(
-      card(["Busiest sites", notes[0]], sites.element),
-      card(["Regions", notes[1]], regions.element),
+      card("Purges and changes", marks.element),
+      card(["Regions", muted("last hour")], regions.element),
     ),
-    panel.lists,
-    notificationsCard(page),
   ];
 }

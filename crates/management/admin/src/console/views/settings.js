@@ -10,6 +10,7 @@ import {
   columns,
   field,
   fields,
+  folded,
   form,
   input,
   loading,
@@ -26,7 +27,7 @@ import {
   withAuthority,
 } from "../parts/https.js";
 import { redirectToHttps } from "../parts/passwords.js";
-import { differences, resourceHeading, resourcePath } from "../parts/resource.js";
+import { resourceHeading, resourcePath } from "../parts/resource.js";
 import { change } from "../parts/review.js";
 import { Rules } from "../parts/rules.js";
 import { switches } from "../parts/switches.js";
@@ -168,10 +169,13 @@ function httpsCard(settings) {
     const { certificates } = await get("/v1/certificates");
     const old = certificates.find((one) => one.name === name);
     const count = chain.split("BEGIN CERTIFICATE").length - 1;
-    const removed = old ? `removed the one for ${format.names(old.hosts)}; ` : "";
+    const replaces = old ? ` It replaces the one for ${format.names(old.hosts)}.` : "";
     const isImported = await confirm({
       title: `Import the certificate ${name}?`,
-      body: differences([`certificate ${name}: ${removed}added a chain of ${count}, with its key`]),
+      body: h(
+        "p",
+        `Import a chain of ${format.count(count, "certificate")} with its key.${replaces}`,
+      ),
       action: "Import",
       run: () => send("PUT", segments`/v1/certificates/${name}`, { chain, key }),
     });
@@ -191,9 +195,8 @@ function httpsCard(settings) {
       authorityFields(settings.page),
       row(submit("Order certificates and redirect…", "")),
     ),
-    h(
-      "details",
-      h("summary", "Use a certificate of your own"),
+    folded(
+      "Use a certificate of your own",
       form(
         upload,
         field("Certificate chain", pem("chain"), "In PEM, such as fullchain.pem."),
@@ -211,11 +214,8 @@ function deleteCard({ name, path }) {
     const result = await confirm({
       title: `Delete the site ${name}?`,
       body: [
-        h(
-          "p",
-          "Its viewers are refused at once, and its cached copies are dropped. This is removed:",
-        ),
-        h("pre", { class: "file", tabindex: 0 }, text),
+        h("p", "Its viewers are refused at once, and its cached copies are dropped."),
+        folded("As TOML", h("pre", { class: "file", tabindex: 0 }, text)),
       ],
       action: "Delete",
       isDestructive: true,

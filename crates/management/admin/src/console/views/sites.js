@@ -27,6 +27,7 @@ const hosts = ({ aliases }) => aliases.map((alias) => (alias === "*" ? "any host
 
 function health(site, origins, troubles) {
   if (site.enabled === false) return ["warning", "disabled"];
+  if (troubles.some(({ id }) => id === `errors/${site.name}`)) return ["bad", "errors"];
   const states = origins.map((origin) => originState(origin, troubles));
   return (
     states.find(([tone]) => tone === "bad") ??

@@ -1,6 +1,7 @@
 // Viewers' requests on all edges as they end, or from the request log, with filters.
 
-import { get } from "../lib/api.js";
+import { get, send } from "../lib/api.js";
+import { confirm } from "../lib/dialog.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import { Table } from "../lib/table.js";
@@ -16,6 +17,7 @@ import {
   notice,
   row,
   segmented,
+  select,
   silent,
   submit,
 } from "../lib/widgets.js";
@@ -24,7 +26,8 @@ import { outcomeBadge, statusBadge } from "../parts/states.js";
 
 const POLL_SECONDS = 0.7;
 const ROWS_MAX = 100;
-const RANGES = { 0: "Live", 60: "1 h", 1440: "24 h", 4320: "3 d" };
+const BLOCK_TIMES = { 3600: "an hour", 86400: "a day", 604800: "a week", never: "good" };
+const RANGES = { 60: "1 h", 1440: "24 h", 4320: "3 d" };
 const FILTERS = [
   ["status", "Status", "5xx or 404"],
   ["path", "Path", "/img/*"],
@@ -43,10 +46,46 @@ const textOf = (one) =>
     .join(" ")
     .toLowerCase();
 
+/** As `shoal block` does. Resolves to null if the user cancels. */
+const block = (address) =>
+  confirm({
+    title: `Block ${address}?`,
+    body: [
+      h(
+        "p",
+        "It gets 403 from all sites. ",
+        h("code", `shoal unblock ${address}`),
+        " undoes that.",
+      ),
+      field(
+        "Block for",
+        select({ name: "seconds" }, BLOCK_TIMES, "86400"),
+        "If it is blocked already, this time replaces that one.",
+      ),
+    ],
+    action: "Block",
+    isDestructive: true,
+    run: ({ seconds }) =>
+      send("POST", "/v1/address-sets/blocked?wait=applied", {
+        add: [address],
+        expires: seconds === "never" ? undefined : Math.round(Date.now() / 1000) + Number(seconds),
+      }),
+  });
+
+/** At `/requests`, or with a range or an id, it searches the request log. */
 export function tail(page) {
+  const isPast = page.path === "/requests" || Number(page.query.get("range")) > 0;
+  const outcome = h("div", { class: "stack", role: "status" });
+  const blockButton = (address) => {
+    const onclick = async () => {
+      if (await block(address)) patch(outcome, notice("good", `${address} is blocked.`));
+    };
+    const attributes = { type: "button", class: "quiet small", onclick };
+    return h("button", { ...attributes, "aria-label": `Block ${address}` }, "Block…");
+  };
   let [rows, missed, isPaused, watch] = [[], 0, false, newWatch()];
   const [notes, counter] = [h("div", { class: "stack" }), muted()];
-  const minutes = () => Number(page.query.get("range")) || null;
+  const minutes = () => Number(page.query.get("range")) || (isPast ? 4320 : null);
   const isSearch = () => Boolean(minutes() || page.query.get("id"));
   let searched = null;
   const table = new Table({
@@ -73,7 +112,10 @@ export function tail(page) {
       { title: "Took", class: "number", cell: (one) => format.milliseconds(one.took_ms) },
       { title: "Size", class: "number", cell: (one) => format.bytes(one.bytes) },
       { title: "Edge", cell: (one) => nodeLink(page, one.node) },
-      { title: "Viewer", cell: (one) => one.viewer },
+      {
+        title: "Viewer",
+        cell: (one) => [one.viewer, page.can("write", true) && blockButton(one.viewer)],
+      },
     ],
     empty: () =>
       isSearch()
@@ -138,16 +180,19 @@ export function tail(page) {
     field(label, input({ name, placeholder, value: page.query.get(name) })),
   );
   return [
-    heading(
-      "Live tail",
-      "Watch requests as they end, or search those that have failed.",
-      segmented("Time range", "range", RANGES, `${minutes() ?? 0}`, (range) => onsubmit({ range })),
-    ),
+    isPast
+      ? heading(
+          "Past requests",
+          "Search the errors, refusals and slow requests of the last three days.",
+          segmented("Time range", "range", RANGES, `${minutes()}`, (range) => onsubmit({ range })),
+        )
+      : heading("Live tail", "Watch requests on all edges as they end."),
     h(
       "div",
       { class: "card" },
       form(onsubmit, h("div", { class: "fields" }, inputs, row(submit("Filter")))),
     ),
+    outcome,
     notes,
     card(["Requests", counter, pause], table.element),
   ];

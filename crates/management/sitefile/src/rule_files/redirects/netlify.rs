@@ -1,6 +1,7 @@
-//! The `_redirects` of Netlify and Cloudflare Pages: `FROM [NAME=VALUE…] TO [STATUS[!]] [CONDITION…]`.
+//! The `_redirects` of Netlify and Cloudflare Pages as a redirect list.
 
 use model::redirect_list::ListedRedirect;
+use text::redirects::{Row, is_parameter, is_row, is_url, lines};
 
 use super::{Rows, redirect};
 
@@ -43,44 +44,14 @@ pub(super) fn read(text: &str, rows: &mut Rows) -> Result<(), (u64, String)> {
 
 /// The inner error is about a valid row that a list cannot express.
 fn row(words: &[&str]) -> Result<Result<ListedRedirect, &'static str>, String> {
-    let parameters = words[1..].iter().take_while(|word| is_parameter(word)).count();
-    let (source, rest) = words.split_at(1 + parameters);
-    let (to, status, conditions) = match rest {
-        [] => return Err("expected a source, a target and perhaps a status".into()),
-        [to, status, conditions @ ..] if !is_parameter(status) => (*to, *status, conditions),
-        [to, conditions @ ..] => (*to, "301", conditions),
-    };
-    let from = match source {
-        [path, query @ ..] if !query.is_empty() => format!("{path}?{}", query.join("&")),
-        _ => source.concat(),
-    };
-    Ok(match status.trim_end_matches('!') {
+    let Row { from, to, status, is_forced, conditions } = Row::parse(words)?;
+    Ok(match status {
         _ if !conditions.is_empty() => Err("a list has no conditions: write a rule with `when`"),
         "200" if to.starts_with('/') => {
             Err("it is a rewrite: use fallback_page, or a rule with `rewrite`")
         }
         "200" => Err("it is a proxy: write a rule with `origin`"),
         "404" => Err("it names a page for errors: write a rule with `respond` and `page`"),
-        code => Ok(ListedRedirect { force: status.ends_with('!'), ..redirect(&from, to, code)? }),
+        code => Ok(ListedRedirect { force: is_forced, ..redirect(&from, to, code)? }),
     })
-}
-
-/// The number and the words of each row.
-fn lines(text: &str) -> impl Iterator<Item = (u64, Vec<&str>)> {
-    let rows = (1..).zip(text.lines()).filter(|(_, line)| is_row(line));
-    rows.map(|(number, line)| {
-        (number, line.split_whitespace().take_while(|word| !word.starts_with('#')).collect())
-    })
-}
-
-fn is_row(line: &str) -> bool {
-    !line.trim().is_empty() && !line.trim_start().starts_with('#')
-}
-
-fn is_url(word: &str) -> bool {
-    ["/", "http://", "https://"].iter().any(|start| word.starts_with(start))
-}
-
-fn is_parameter(word: &str) -> bool {
-    word.contains('=') && !is_url(word)
 }

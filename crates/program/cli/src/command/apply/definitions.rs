@@ -52,9 +52,13 @@ impl Known {
             }
         }
         // The mesh shows only hashes of their secrets.
+        let lacking = super::dns::without_credential(&site.definitions, admin).await;
         for own in &site.definitions {
-            let hashed = own.as_notification().map(|it| Document::from(it.with_hashes()));
-            if hashed.is_some_and(|it| documents.get(&own.key()) == Some(&it)) {
+            let is_lacking =
+                own.kind() == Kind::DnsProvider && lacking.iter().any(|it| it == own.name());
+            if !is_lacking
+                && own.with_hashes().is_some_and(|it| documents.get(&own.key()) == Some(&it))
+            {
                 documents.insert(own.key(), own.clone());
             }
         }

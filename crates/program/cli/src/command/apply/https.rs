@@ -6,7 +6,6 @@ use model::Host;
 use sitefile::Site;
 use terminal::output;
 
-use super::report::Report;
 use super::{DEADLINE, mesh};
 use crate::client::Globals;
 use crate::command::certificate_orders::{self, DefaultAuthority};
@@ -52,29 +51,4 @@ pub(super) async fn authority(
          an administrator to apply an [acme] table"
     );
     Ok(None)
-}
-
-/// Prints the report, and follows the orders. Returns whether all domains have a certificate.
-pub(super) async fn show_and_wait(
-    report: &Report,
-    domains: &[Host],
-    globals: &Globals,
-) -> anyhow::Result<bool> {
-    if !globals.json {
-        output::text(report);
-    }
-    let ordered = certificate_orders::wait(domains, &globals.admin, globals.json).await;
-    let mut json = serde_json::to_value(report)?;
-    match &ordered {
-        Err(error) if globals.json => {
-            json["error"] = format!("{error:#}").into();
-            json["code"] = "partly-applied".into();
-        }
-        Err(error) => output::error(&anyhow::anyhow!("the files are applied, but {error:#}")),
-        Ok(()) => {}
-    }
-    if globals.json {
-        output::json(json);
-    }
-    Ok(ordered.is_ok())
 }

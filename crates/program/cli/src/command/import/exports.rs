@@ -17,7 +17,7 @@ const EXAMPLES: &str = "\
 Examples:
   aws cloudfront get-distribution-config --id E2QWRUHAPOMQZL --output json > shop.json
   aws cloudfront get-cache-policy --id ID --output json > policy.json
-  shoal import cloudfront shop.json policy.json --name shop > site.toml";
+  shoal import cloudfront shop.json policy.json --name shop > imported.toml";
 
 /// Print a site file for CloudFront distributions, and list what it lacks. No node is needed.
 #[derive(clap::Args)]

@@ -54,7 +54,7 @@ fn public(port: u16, data_dir: &Path) -> anyhow::Result<SocketAddr> {
     if std::env::var_os("LISTEN_FDS").is_none() && TcpListener::bind(address).is_err_and(is_denied)
     {
         bail!(
-            "--domain needs port {port}, which this user may not open. Allow it once with:\n  \
+            "a site with a domain needs port {port}, which this user may not open. Allow it once with:\n  \
              sudo setcap cap_net_bind_service=+ep \"$(command -v shoal)\""
         );
     }

@@ -52,19 +52,15 @@ pub(super) fn save(given: Arguments, drops_folder: bool, data_dir: &Path) -> any
         }
         flags.insert(flag.to_owned(), text);
     }
-    if drops_folder
-        && let Some(table) = document.get_mut("local_origins").and_then(|it| it.as_table_like_mut())
-    {
-        table.remove(super::site::NAME);
-        if table.is_empty() {
-            document.remove("local_origins");
-        }
+    if drops_folder {
+        node_file::remove(&mut document, "local_origins", super::site::NAME);
+        node_file::remove(&mut document, "local_origins_allow", super::site::NAME);
     }
     let after = document.to_string();
     let mut saved = Saved { arguments: without_settings(&given), edit: None };
     if after != before {
         Config::load(given.clone())?;
-        if let Err(error) = node_file::replace(data_dir, &after) {
+        if let Err(error) = node_file::replace(&file, &after) {
             output::note(format!("the flags only hold for this start: {place}: {error}"));
             return Ok(Saved { arguments: given, ..saved });
         }
@@ -80,14 +76,14 @@ impl Saved {
     pub(super) fn undo(self, data_dir: &Path) -> anyhow::Result<()> {
         let Some((before, after)) = self.edit else { return Ok(()) };
         if node_file::read(data_dir)? == after {
-            node_file::replace(data_dir, &before)?;
+            node_file::replace(&node_file::path(data_dir), &before)?;
         }
         Ok(())
     }
 }
 
 /// Each flag that was given, with its key and value in the file.
-fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key, Value)>> {
+fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key<'static>, Value)>> {
     fn text(value: Option<impl ToString>) -> Option<Value> {
         value.map(|value| value.to_string().into())
     }
@@ -103,6 +99,11 @@ fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key, Value)>
             "--origin",
             Key::In("local_origins", super::site::NAME),
             text(given.local_origin.as_ref().map(|(_, path)| path)),
+        ),
+        (
+            "--allow",
+            Key::In("local_origins_allow", super::site::NAME),
+            given.local_origin_allow.as_ref().map(|(_, all)| Value::from_iter(all)),
         ),
         ("--http", Key::In("http", "listen"), text(given.http)),
         ("--https", Key::In("https", "listen"), text(given.https)),

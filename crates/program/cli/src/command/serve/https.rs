@@ -49,6 +49,6 @@ impl Https {
     /// The flag with which `curl` trusts it; none on nodes that joined the mesh later.
     pub(super) fn trust(&self) -> Option<String> {
         let file = self.data_dir.join(FILE);
-        file.exists().then(|| format!("--cacert {}", file.display()))
+        file.exists().then(|| format!("--cacert {}", super::other_nodes::shell_word(&file)))
     }
 }

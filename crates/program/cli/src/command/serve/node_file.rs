@@ -14,12 +14,12 @@ use node::config::FILE_BYTES_MAX;
 use node::directory;
 
 /// The settings file in a data directory.
-pub(super) fn path(data_dir: &Path) -> PathBuf {
+pub(crate) fn path(data_dir: &Path) -> PathBuf {
     data_dir.join("node.toml")
 }
 
 /// The text of the file.
-pub(super) fn read(data_dir: &Path) -> Result<String, text::Error> {
+pub(crate) fn read(data_dir: &Path) -> Result<String, text::Error> {
     text::read(path(data_dir), FILE_BYTES_MAX)
 }
 
@@ -50,16 +50,16 @@ pub(super) fn create(data_dir: &Path, name: &NodeName, entrance: &str) -> anyhow
 
 /// A setting that a flag stands for.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Key {
+pub(super) enum Key<'a> {
     /// A key before all tables.
     Top(&'static str),
     /// A key in a table.
-    In(&'static str, &'static str),
+    In(&'static str, &'a str),
     /// The size of the disk without a path, which is in the data directory.
     DiskSize,
 }
 
-impl fmt::Display for Key {
+impl fmt::Display for Key<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Key::Top(key) => f.write_str(key),
@@ -70,7 +70,7 @@ impl fmt::Display for Key {
 }
 
 /// The value of `key`, if the file has one.
-pub(super) fn get(document: &DocumentMut, key: Key) -> Option<&Value> {
+pub(super) fn get<'a>(document: &'a DocumentMut, key: Key<'_>) -> Option<&'a Value> {
     match key {
         Key::Top(key) => document.get(key)?.as_value(),
         Key::In(table, key) => document.get(table)?.get(key)?.as_value(),
@@ -82,7 +82,11 @@ pub(super) fn get(document: &DocumentMut, key: Key) -> Option<&Value> {
 }
 
 /// Sets `key`, and keeps all comments.
-pub(super) fn set(document: &mut DocumentMut, key: Key, mut value: Value) -> anyhow::Result<()> {
+pub(super) fn set(
+    document: &mut DocumentMut,
+    key: Key<'_>,
+    mut value: Value,
+) -> anyhow::Result<()> {
     if let Some(old) = get(document, key) {
         *value.decor_mut() = old.decor().clone();
     }
@@ -102,9 +106,19 @@ pub(super) fn set(document: &mut DocumentMut, key: Key, mut value: Value) -> any
     Ok(())
 }
 
-/// Replaces the text in one step, and keeps the file's permissions and a link to it.
-pub(super) fn replace(data_dir: &Path, text: &str) -> io::Result<()> {
-    let file = fs::canonicalize(path(data_dir))?;
+/// Removes `key` from the table `name`, and the table with its last key.
+pub(super) fn remove(document: &mut DocumentMut, name: &str, key: &str) {
+    if let Some(table) = document.get_mut(name).and_then(Item::as_table_like_mut) {
+        table.remove(key);
+        if table.is_empty() {
+            document.remove(name);
+        }
+    }
+}
+
+/// Replaces the text of `file` in one step, and keeps its permissions and a link to it.
+pub(super) fn replace(file: &Path, text: &str) -> io::Result<()> {
+    let file = fs::canonicalize(file)?;
     let (draft, old) = (file.with_extension("toml.new"), fs::metadata(&file)?);
     let mut new = File::create(&draft)?;
     new.set_permissions(old.permissions())?;
@@ -146,7 +160,7 @@ fn disk_size(disks: &mut Item) -> Option<&mut Item> {
 mod tests {
     use super::*;
 
-    fn edited(text: &str, key: Key, value: impl Into<Value>) -> String {
+    fn edited(text: &str, key: Key<'_>, value: impl Into<Value>) -> String {
         let mut document: DocumentMut = text.parse().unwrap();
         set(&mut document, key, value.into()).unwrap();
         document.to_string()
@@ -189,7 +203,7 @@ mod tests {
         fs::write(&real, "old").unwrap();
         fs::set_permissions(&real, fs::Permissions::from_mode(0o640)).unwrap();
         symlink(&real, path(home.path())).unwrap();
-        replace(home.path(), "new").unwrap();
+        replace(&path(home.path()), "new").unwrap();
         assert_eq!(fs::read_to_string(&real).unwrap(), "new");
         assert_eq!(fs::metadata(&real).unwrap().mode() & 0o777, 0o640);
     }

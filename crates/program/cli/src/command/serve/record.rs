@@ -29,6 +29,9 @@ pub(super) struct Record {
     pub(super) application: Application,
     /// Whether the mesh has had its certificate for `localhost`.
     pub(super) is_certified: bool,
+    /// Whether the backup is written, if the mesh was formed with `--restore`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) is_restored: Option<bool>,
 }
 
 impl Record {
@@ -43,6 +46,7 @@ impl Record {
         match fs::read(&file) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Record::default()),
             read => serde_json::from_slice(&read.context(file.display().to_string())?)
+                .and_then(control::from_json)
                 .with_context(|| format!("{} is damaged: delete it", file.display())),
         }
     }

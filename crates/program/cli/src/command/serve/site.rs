@@ -7,19 +7,24 @@
 use std::mem;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use http_client::problem;
+use manage::view::{Capabilities, Distributions};
 use model::origin::EARLIER_RESPONSE_TIMEOUTS_SECONDS;
 use model::{Distribution, Host, HttpVersion, NodeName, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};
 
 use super::domains;
+use super::from_backup::FromBackup;
+use super::hints::{self, Ports, reached_at};
 use super::https::Https;
+use super::other_nodes::shell_word;
 use super::record::Record;
 use super::setup::Setup;
 use crate::client::Admin;
@@ -111,8 +116,15 @@ impl Guide {
         wait_until_ready(&self.client).await;
     }
 
-    /// Runs beside the node.
-    pub(super) async fn run(&self) {
+    /// Runs beside the node. It only fails if `backup` is not restored.
+    pub(super) async fn run(&self, backup: Option<FromBackup>) -> anyhow::Result<()> {
+        if let Some(backup) = backup {
+            // First, so that the backup's certificate for `localhost` is left out: nobody has its CA.
+            if let Some(https) = &self.https {
+                https.certify(&self.client).await?;
+            }
+            backup.write(&self.client, &self.data_dir).await?;
+        }
         let site = self.write().await.unwrap_or_else(|error| {
             output::error(&error.context("the site is not written; the next start tries again"));
             None
@@ -132,10 +144,11 @@ impl Guide {
         if let Err(error) = certified {
             output::error(&error.context("no HTTPS yet"));
         }
-        self.greet(site.as_ref(), domains.first().filter(|_| has_https));
+        self.greet(site.as_ref(), domains.first().filter(|_| has_https)).await;
         if !has_https && !domains.is_empty() {
             self.announce_certificates(&domains).await;
         }
+        Ok(())
     }
 
     /// Says when a later order has succeeded.
@@ -149,7 +162,7 @@ impl Guide {
     fn https_url(&self, domain: &Host) -> String {
         let port = self.https.as_ref().map(|it| it.listen.port()).filter(|port| *port != 443);
         let port = port.map(|port| format!(":{port}")).unwrap_or_default();
-        format!("https://{}{port}/", domain.as_str().replace('*', "www"))
+        format!("https://{}{port}/", hints::example(domain))
     }
 
     /// Writes what new flags say. Returns the site if it has the last `--origin`.
@@ -218,13 +231,9 @@ impl Guide {
     }
 
     /// `certified` is a domain of the site with a certificate.
-    fn greet(&self, site: Option<&Distribution>, certified: Option<&Host>) {
+    async fn greet(&self, site: Option<&Distribution>, certified: Option<&Host>) {
         let local = || format!("http://{}/", reached_at(self.http));
         let url = certified.map_or_else(local, |domain| self.https_url(domain));
-        let flag = match self.admin.port() {
-            7480 => String::new(),
-            _ => format!(" --admin http://{}", reached_at(self.admin)),
-        };
         let origin = |site: &Distribution| {
             site.origins[0]
                 .local()
@@ -243,28 +252,76 @@ impl Guide {
         };
         let console = paint(BOLD, format!("http://{}/", reached_at(self.admin)));
         output::line(format!("\n{what}\nconsole at {console}\n"));
-        let which = if site.is_some() { format!(" --site {NAME}") } else { String::new() };
-        let next = [
-            (format!("curl -I {url}"), "Cache-Status says what the cache did"),
-            (format!("shoal purge --all{which}{flag}"), "removes the site from all caches"),
-            (format!("shoal status{flag}"), "shows the nodes"),
-            (format!("shoal invite{flag}"), "adds another machine"),
-        ];
-        let mut table = Table::without_headings([Fit, Fit]).with_gap(3);
-        for (command, meaning) in next {
-            table.row([format!("  {command}"), paint(DIM, meaning)]);
-        }
-        output::text(table);
-        if let Some(https) = self.https.as_ref().filter(|_| certified.is_none())
+        let is_service = std::env::var_os("NOTIFY_SOCKET").is_some();
+        let sites = match site {
+            Some(site) => vec![site.clone().into()],
+            None => self.sites().await,
+        };
+        let first = sites.iter().find(|it| hints::is_for_localhost(it)).or(sites.first());
+        let ports = Ports { http: self.http, https: self.https.as_ref().map(|it| it.listen) };
+        let curl = match site.filter(|it| it.orders_certificates()) {
+            Some(_) => certified.map(|_| format!("curl -I {url}")),
+            None => first.map(|it| hints::curl(it, ports)),
+        };
+        self.suggest(curl, first.map(AsRef::as_ref));
+        if let Some(https) =
+            self.https.as_ref().filter(|_| first.is_some_and(|it| hints::is_for_localhost(it)))
             && let Some(trust) = https.trust()
         {
             let at = reached_at(https.listen);
-            output::line(format!("\nWith HTTPS: curl -I {trust} https://{at}/"));
+            // Only root can read the CA's certificate in the directory of a service.
+            let sudo = if is_service { "sudo " } else { "" };
+            output::line(format!("\nWith HTTPS: {sudo}curl -I {trust} https://{at}/"));
         }
         if let Some(address) = self.private_address {
             output::line(format!("\n{}", crate::command::invite::private_advice(address)));
         }
-        output::line("\nCtrl-C stops the node; the same command starts it again.");
+        if self.setup == Setup::Joined
+            && let Ok(has) = self.client.get::<Capabilities>("/v1/capabilities", DEADLINE).await
+        {
+            has.countries_warning().into_iter().for_each(|it| output::line(format!("\n{it}")));
+        }
+        let place = self.data_dir.canonicalize().unwrap_or_else(|_| self.data_dir.clone());
+        output::line(format!("\nIts state is in {}", place.display()));
+        if !is_service {
+            let flag = match self.data_dir == Path::new(super::DEFAULT_DATA_DIR) {
+                true => String::new(),
+                false => format!(" --data-dir {}", shell_word(&place)),
+            };
+            output::line(format!(
+                "Ctrl-C stops the node; the same command in this directory starts it again.\n\
+                 `shoal service install{flag}` makes it a service that starts at boot."
+            ));
+        }
+    }
+
+    /// The enabled sites of the mesh. Only hints are missing if this fails.
+    async fn sites(&self) -> Vec<Arc<Distribution>> {
+        let all = self.client.get_documents::<Distributions>("/v1/distributions", DEADLINE).await;
+        all.into_iter().flat_map(|it| it.distributions).filter(|it| it.enabled).collect()
+    }
+
+    fn suggest(&self, curl: Option<String>, site: Option<&Distribution>) {
+        let mut flags = match reached_at(self.admin).as_str() {
+            "localhost:7480" => String::new(),
+            address => format!(" --admin http://{address}"),
+        };
+        flags.extend(
+            self.client.token_file().map(|it| format!(" --admin-token-file {}", shell_word(it))),
+        );
+        let curl = curl.map(|it| (it, "Cache-Status says what the cache did"));
+        let purge = site.map(|it| format!("shoal purge --all --site {}{flags}", it.name));
+        let of_site =
+            curl.into_iter().chain(purge.map(|it| (it, "removes the site from all caches")));
+        let of_mesh = [
+            (format!("shoal status{flags}"), "shows the nodes"),
+            (format!("shoal invite{flags}"), "adds another machine"),
+        ];
+        let mut table = Table::without_headings([Fit, Fit]).with_gap(3);
+        for (command, meaning) in of_site.chain(of_mesh) {
+            table.row([format!("  {command}"), paint(DIM, meaning)]);
+        }
+        output::text(table);
     }
 }
 
@@ -371,14 +428,6 @@ async fn wait_until_ready(admin: &Admin) {
         }
         tokio::time::sleep(LOOK_EVERY).await;
         waited += LOOK_EVERY;
-    }
-}
-
-/// The address that a program on this machine uses for `listen`.
-fn reached_at(listen: SocketAddr) -> String {
-    match listen.ip() {
-        ip if ip.is_unspecified() || ip.is_loopback() => format!("localhost:{}", listen.port()),
-        _ => listen.to_string(),
     }
 }
 

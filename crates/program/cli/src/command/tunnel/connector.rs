@@ -50,6 +50,10 @@ pub(super) struct Arguments {
     /// from here.
     #[arg(long, value_name = "ADDRESS", value_parser = Target::parse)]
     to: Target,
+    /// What the folder serves besides: a name that begins with a dot, such as .net, or a path outside
+    /// to which its links may lead; may be repeated.
+    #[arg(long, value_name = "NAME|PATH")]
+    allow: Vec<folder::Allowance>,
     /// The UDP address of a node, beside those in the token; may be repeated.
     #[arg(long = "node", value_name = "HOST:PORT")]
     nodes: Vec<String>,
@@ -90,14 +94,21 @@ struct Log {
 
 /// Runs until it is told to stop, or its token is revoked.
 pub(super) async fn run(
-    Arguments { token, to, nodes, drain_seconds }: Arguments,
+    Arguments { token, to, allow, nodes, drain_seconds }: Arguments,
     is_json: bool,
 ) -> anyhow::Result<()> {
     let private =
         [token.as_str(), "shoal-data"].map(PathBuf::from).into_iter().filter(|it| it.exists());
-    let to = match to {
-        Target::Local(local) => Target::Local(local.protecting(&Vec::from_iter(private))?),
-        tcp @ Target::Tcp(_) => tcp,
+    let (to, ignored) = match to {
+        Target::Local(local) => {
+            let (local, ignored) =
+                local.limited(&allow, &Vec::from_iter(private))?.without_settings();
+            (Target::Local(local), ignored)
+        }
+        tcp @ Target::Tcp(_) => {
+            ensure!(allow.is_empty(), "--allow is only for a folder");
+            (tcp, Vec::new())
+        }
     };
     let token = read_token(&token)?;
     for name in &nodes {
@@ -111,6 +122,13 @@ pub(super) async fn run(
         "connector",
         format!("connector {:08x} for {to}; Ctrl-C stops it", hello.id),
     );
+    for file in ignored.iter().map(|it| it.display().to_string()) {
+        let message = format!(
+            "warning: a connector does not obey {file}, nor its passwords and roles: write it as rules for \
+             `shoal apply`, as docs/migrating/netlify.md shows"
+        );
+        log.say("warning", &file, message);
+    }
     let connect = connect(to, log.clone());
     // Says at once if nothing listens there.
     drop(connect().await);
@@ -148,7 +166,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-fn read_token(given: &str) -> anyhow::Result<TunnelToken> {
+pub(crate) fn read_token(given: &str) -> anyhow::Result<TunnelToken> {
     if TokenSecret::resembles(given) || given.contains('@') {
         return Ok(given.parse()?);
     }

@@ -14,14 +14,14 @@ use transport::pipe::Duplex;
 const TIMEOUT: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Target {
+pub(crate) enum Target {
     /// Host and port.
     Tcp(String),
     Local(LocalOrigin),
 }
 
 impl Target {
-    pub(super) fn parse(given: &str) -> anyhow::Result<Target> {
+    pub(crate) fn parse(given: &str) -> anyhow::Result<Target> {
         ensure!(given != "unix:", "expected a path, such as unix:/run/app.sock");
         if let Some(local) = LocalOrigin::parse(given) {
             ensure!(!given.starts_with('.') || !local.is_missing(), "there is no folder {local}");

@@ -2,7 +2,7 @@
 //! its requests end. So it closes each after its response, and holds the requests that it has not
 //! sent. None is repeated.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// The nodes through which no connection is to be opened.
 #[derive(Default)]
-pub(crate) struct Pauses(watch::Sender<BTreeMap<NodeName, Pause>>);
+pub(crate) struct Pauses(watch::Sender<HashMap<NodeName, Pause>>);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Pause {
@@ -77,7 +77,7 @@ impl Relay {
             return;
         }
         let nodes = self.among(via);
-        let may_go_on = |all: &BTreeMap<NodeName, Pause>| {
+        let may_go_on = |all: &HashMap<NodeName, Pause>| {
             let mesh = self.neighbours.mesh();
             let (paused, others): (Vec<_>, Vec<_>) =
                 nodes.iter().partition(|it| all.contains_key(&it.name));

@@ -10,7 +10,7 @@ use futures_util::{FutureExt, StreamExt};
 use model::{Member, NodeName, Origin, Tier, sort};
 use origins::Outbound;
 use ports::Members;
-use wire::origins::{Endpoint, ProbeOrigin, uses_tls_at};
+use wire::origins::{Endpoint, GetFallbacks, ProbeOrigin, uses_tls_at};
 use wire::query::QueryError;
 use wire::tunnel::{Connected, ConnectorState};
 
@@ -43,7 +43,7 @@ impl Relay {
         }
         if may_connect(&self.member(), &origin) {
             return Ok(match origin.local() {
-                Some(site) => self.local_origins.contains_key(site).then_some(Duration::ZERO),
+                Some(site) => self.local_origins.get(site).map(|_| Duration::ZERO),
                 None => origins.rtt(&origin, tls).await,
             });
         }
@@ -57,7 +57,16 @@ impl Relay {
         let (origin, _) = self.origin_at(endpoint)?;
         let query = &ProbeOrigin(endpoint.clone());
         let connects = |node| async move { self.nodes.ask(&node, query).await.unwrap_or(false) };
-        first(self.candidates(&origin), connects).await
+        if let Some(node) = first(self.candidates(&origin), connects).await {
+            return Some(node);
+        }
+        // One that this node only reaches on a detour cannot be asked, but others may go through it.
+        let is_cut_off = |node: &NodeName| *node != self.me.name && self.is_cut_off_from(node);
+        if !self.replica.state().roster().any(|it| is_cut_off(&it.name)) {
+            return None;
+        }
+        let mut used = self.nodes.ask_all(&GetFallbacks).await.into_values().flatten().flatten();
+        Some(used.find(|it| it.endpoint == *endpoint && is_cut_off(&it.through))?.through)
     }
 
     /// A node that holds a working connector of `tunnel`. Of those that are `failing` here, only a
@@ -115,7 +124,7 @@ impl Relay {
 }
 
 /// The first of `nodes` that turns out to be good.
-async fn first<F: Future<Output = bool>>(
+pub(super) async fn first<F: Future<Output = bool>>(
     nodes: Vec<NodeName>,
     is_good: impl Fn(NodeName) -> F,
 ) -> Option<NodeName> {

@@ -44,7 +44,7 @@ pub(super) fn parse(text: &str) -> anyhow::Result<CountryTable> {
         ensure!(rows.len() < COUNTRIES_LINES_MAX, "expected {COUNTRIES_LINES_MAX} rows at most");
         let was_quoted = is_quoted;
         is_quoted ^= content.matches('"').count() % 2 == 1;
-        let (prefixes, country) = match layout.row(splitter.split(content)?).with_context(at_line) {
+        let row = match layout.row(splitter.split(content)?, line).with_context(at_line) {
             Ok(row) => row,
             Err(error) if was_quoted => {
                 deferred = deferred.or(Some(error)).filter(|_| is_quoted);
@@ -52,15 +52,36 @@ pub(super) fn parse(text: &str) -> anyhow::Result<CountryTable> {
             }
             Err(error) => return Err(error),
         };
-        if valid.insert(country) {
-            check_code(country).with_context(at_line)?;
+        if valid.insert(row.country) {
+            check_code(row.country).with_context(at_line)?;
         }
-        rows.extend(prefixes.into_iter().map(|prefix| CountryRow { prefix, country, line }));
+        rows.push(row);
     }
     deferred.map_or(Ok(()), Err)?;
+    if layout.has_ranges {
+        rows = without_overlaps(rows)?;
+    }
     CountryTable::new(rows).map_err(|CountryConflict { first, second }| {
         anyhow!("line {second}: line {first} has another country for this prefix: remove one")
     })
+}
+
+/// Ranges as they are. If some overlap, the prefixes that cover them, of which the longest wins.
+fn without_overlaps(mut ranges: Vec<CountryRow>) -> anyhow::Result<Vec<CountryRow>> {
+    ranges.sort_unstable_by_key(|row| row.first);
+    if ranges.windows(2).all(|pair| pair[0].last < pair[1].first) {
+        return Ok(ranges);
+    }
+    let prefixes = ranges.iter().flat_map(|row| {
+        let covering = Prefix::covering(row.first, row.last).into_iter().flatten();
+        covering.map(|prefix| CountryRow::of_prefix(prefix, row.country, row.line))
+    });
+    let rows = Vec::from_iter(prefixes.take(COUNTRIES_LINES_MAX + 1));
+    ensure!(
+        rows.len() <= COUNTRIES_LINES_MAX,
+        "its ranges overlap, and are more than {COUNTRIES_LINES_MAX} prefixes: remove the overlaps"
+    );
+    Ok(rows)
 }
 
 /// The lines with their numbers, without comments and those whose cells are all empty.
@@ -103,21 +124,20 @@ impl Layout {
         bail!(EXPECTED)
     }
 
-    fn row(&self, cells: &StringRecord) -> anyhow::Result<(Vec<Prefix>, Country)> {
+    fn row(&self, cells: &StringRecord, line: usize) -> anyhow::Result<CountryRow> {
         let cell = |column| cells.get(column).context(EXPECTED);
         let (network, code) = (cell(self.prefix_column)?, cell(self.country_column)?);
-        let prefixes = if self.has_ranges {
-            let last = cell(self.prefix_column + 1)?;
-            let ends = network.parse().ok().zip(last.parse().ok());
-            let range = ends.and_then(|(first, last)| Prefix::covering(first, last));
-            range
-                .with_context(|| format!("{network:?} to {last:?} is no range of addresses"))?
-                .collect()
-        } else {
-            vec![prefix(network).map_err(|why| anyhow!("{why}, found {network:?}"))?]
-        };
         let no_code = || format!("expected a country code of two letters like CH, found {code:?}");
-        Ok((prefixes, country(code).with_context(no_code)?))
+        if !self.has_ranges {
+            let prefix = prefix(network).map_err(|why| anyhow!("{why}, found {network:?}"))?;
+            return Ok(CountryRow::of_prefix(prefix, country(code).with_context(no_code)?, line));
+        }
+        let end = cell(self.prefix_column + 1)?;
+        let ends = network.parse().ok().zip(end.parse().ok());
+        let ends = ends.filter(|(first, last)| Prefix::covering(*first, *last).is_some());
+        let (first, last) =
+            ends.with_context(|| format!("{network:?} to {end:?} is no range of addresses"))?;
+        Ok(CountryRow { first, last, country: country(code).with_context(no_code)?, line })
     }
 }
 
@@ -263,6 +283,20 @@ mod tests {
             let error = format!("{:#}", parse(text).unwrap_err());
             assert!(error.starts_with(words), "{text}: {error}");
         }
+    }
+
+    #[test]
+    fn range_counts_as_one_row_unless_ranges_overlap() {
+        // Each is covered by 126 prefixes.
+        let range = |at| format!("2001:{at:x}::1,2001:{at:x}::ffff:ffff:ffff:fffe,CH\n");
+        let text = String::from_iter((0..20_000).map(range));
+        assert_eq!(country_of(&parse(&text).unwrap(), "2001:7::2").unwrap(), "CH");
+        assert!(parse(&(text + &range(0))).unwrap_err().to_string().contains("overlap"));
+        let table = parse("1.0.0.0,1.0.0.255,AU\n1.0.0.250,1.0.1.9,CN").unwrap();
+        assert_eq!(
+            ["1.0.0.9", "1.0.0.251"].map(|it| country_of(&table, it).unwrap()),
+            ["AU", "CN"]
+        );
     }
 
     #[test]

@@ -55,6 +55,9 @@ struct Seen {
     /// The number of all answers at the last review, and of those that were failures.
     reviewed: (u64, u64),
     last_succeeded: bool,
+    /// When it last answered anything but a check with a status below 400, as of the last review.
+    answered_at: Option<Moment>,
+    has_answered: bool,
     health: Health,
     /// The first failure since the last review.
     problem: Option<String>,
@@ -119,6 +122,7 @@ impl Origins {
                 false => seen.answers.count(status),
             }
             seen.last_succeeded = problem.is_none();
+            seen.has_answered |= !report.is_check && status.is_some_and(|it| it.as_u16() < 400);
             if let Some(problem) = problem {
                 seen.problem.get_or_insert(problem);
             }
@@ -149,10 +153,20 @@ impl Origins {
     pub(crate) fn outages(&self) -> Vec<(String, String, u64)> {
         let (now, wall) = (Machine.now(), Machine.since_1970());
         let all = self.each(|distribution, origin, record| {
-            let since = wall.saturating_sub(now.since(record.seen().health.failing_since(now)?));
+            let seen = record.seen();
+            let since = seen.health.failing_since(now, seen.checks.failed() > 0)?;
+            let since = wall.saturating_sub(now.since(since));
             Some((distribution.to_owned(), origin.to_owned(), since.as_secs()))
         });
         all.into_iter().flatten().collect()
+    }
+
+    /// When an origin of `site` last answered, in seconds since 1970. Unlike the counts of viewers'
+    /// requests, this knows of refreshes in the background.
+    pub(crate) fn answered_at(&self, site: &DistributionName) -> Option<u64> {
+        let listed = self.listed.load();
+        let latest = listed.get(site)?.values().filter_map(|it| it.seen().answered_at).max()?;
+        Some(Machine.since_1970().saturating_sub(Machine.now().since(latest)).as_secs())
     }
 
     /// Reviews all origins once a second, for as long as the node runs.
@@ -201,6 +215,8 @@ impl Origins {
                 failed: failed - failed_before,
                 ends_well: all > all_before && seen.last_succeeded,
             };
+            seen.answered_at =
+                std::mem::take(&mut seen.has_answered).then_some(now).or(seen.answered_at);
             let problem = seen.problem.take().unwrap_or_default();
             match seen.health.review(now, tally) {
                 Some(Change::Fails { requests, failed }) => {

@@ -57,7 +57,9 @@ impl Subject {
                 let group = site.origin_groups.iter().find(|it| it.members.contains(&origin.id));
                 let first =
                     group.and_then(|it| nearest_key(site.origin_called(it.members.first()?)?));
-                match first.filter(|first| !is_first && *first != key && origin.shield.is_none()) {
+                let is_near_pool = site.prefer.is_some() && group.is_some_and(|it| it.is_pool());
+                let has_own_shields = is_first || is_near_pool || origin.shield.is_some();
+                match first.filter(|first| !has_own_shields && *first != key) {
                     Some(first) => drop(members.insert(key, (first, origin.clone()))),
                     None => {
                         let site = site.name.clone();
@@ -131,7 +133,7 @@ impl Surveyor {
             is_clear &= self.place(key, region.clone()).await;
         }
         reached.retain(|(other, _)| *other != region);
-        if candidates.len() > 2
+        if candidates.len() > 1
             && !nearest.has_rival()
             && let Some(key) = standby_key(origin)
         {

@@ -143,6 +143,16 @@ pub(super) const FRAGMENT: &[OtherUrls] = &[OtherUrls {
     guards: Guards::Fragment,
 }];
 
+/// The folder's `_redirects` has the rows `/row` with 200, and `/gone` with 404.
+pub(super) const FOLDER: &[OtherUrls] = &[
+    in_folder(PAGE, &["$directoryplan", "/row", "/gone"]),
+    in_folder("/staff/404.html", &["$directory404", "$directorymissing/page"]),
+];
+
+const fn in_folder(file: &'static str, urls: &'static [&'static str]) -> OtherUrls {
+    OtherUrls { keys: r#"{ "domain_name": "local://shop" }"#, file, urls, guards: Guards::Reading }
+}
+
 pub(super) const REWRITE: &[OtherUrls] = &[OtherUrls {
     keys: r#"{ "when": { "path": "/go/*" }, "rewrite": "/$1" }"#,
     file: PAGE,

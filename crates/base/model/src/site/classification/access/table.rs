@@ -46,6 +46,7 @@ classify! {
     merge_slashes:                NO,       MERGED_SLASHES, Since(2);
     purging:                      NO,       NONE,           ByValue(2, values::purging);
     viewer_certificate:           NO,       NONE,           Since(2);
+    dns:                          NO,       NONE,           Since(7);
     http_version:                 NO,       NONE,           Since(2);
     price_class:                  NO,       NONE,           Since(2);
     cache_share:                  NO,       NONE,           Since(4);
@@ -53,6 +54,7 @@ classify! {
     client_roots:                 NO,       NONE,           Since(5);
     origins:                      NO,       ORIGINS_INDEX,  Since(2);
     origin_groups:                NO,       NONE,           ByValue(2, values::origin_groups);
+    prefer:                       NO,       NONE,           Since(7);
     default_cache_behavior:       NO,       NONE,           Since(2);
     cache_behaviors:              NO,       NONE,           Since(2);
     custom_error_responses:       NO,       ERROR_PAGE,     Since(2);
@@ -106,7 +108,7 @@ classify! {
     Origin: Origin;
     // key                               refuses other URLs protocol
     id:                                  NO,     NONE,      Since(2);
-    domain_name:                         NO,     NONE,      ByValue(2, values::domain_name);
+    domain_name:                         NO,     FOLDER,    ByValue(2, values::domain_name);
     via:                                 NO,     NONE,      Since(5);
     http_port:                           NO,     NONE,      Since(2);
     https_port:                          NO,     NONE,      Since(2);
@@ -115,12 +117,14 @@ classify! {
     roots:                               NO,     NONE,      Since(2);
     origin_path:                         NO,     NONE,      Since(2);
     rewrite_location:                    NO,     NONE,      Since(4);
+    follow_redirects:                    NO,     NONE,      Since(7);
     host:                                NO,     NONE,      Since(2);
     sni:                                 NO,     NONE,      Since(2);
     custom_headers:                      NO,     NONE,      Since(2);
     access:                              NO,     NONE,      Since(2);
     health_check:                        NO,     NONE,      ByValue(2, values::health_check);
     shield:                              NO,     NONE,      ByValue(2, values::shield);
+    direct:                              NO,     NONE,      Since(7);
     connection_attempts:                 NO,     NONE,      Since(2);
     connection_timeout_seconds:          NO,     NONE,      Since(2);
     response_timeout_seconds:            NO,     NONE,      Since(2);

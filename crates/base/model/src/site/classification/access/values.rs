@@ -31,7 +31,11 @@ pub(super) fn origin_groups(site: &Distribution) -> Vec<Requirement> {
 }
 
 pub(super) fn origin_responses(site: &Distribution) -> Vec<Requirement> {
-    used([(site.origin_responses.iter().any(|rule| !rule.tags.is_empty()), 5, "the key tags")])
+    let rules = || site.origin_responses.iter();
+    used([
+        (rules().any(|rule| !rule.tags.is_empty()), 5, "the key tags"),
+        (rules().any(|rule| rule.content_encoding.is_some()), 7, "the key content_encoding"),
+    ])
 }
 
 pub(super) fn rules(site: &Distribution) -> Vec<Requirement> {

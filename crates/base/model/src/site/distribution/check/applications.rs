@@ -71,6 +71,13 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
     if let Some(name) = given.changed_headers().find(|name| OURS.contains(&name.as_str())) {
         return misfit(at, format!("\"{name}\" cannot be set or removed"));
     }
+    if given.content_encoding.is_some()
+        && given.path_pattern.is_none()
+        && given.content_types.is_empty()
+    {
+        let problem = "would be claimed for every page: add path_pattern or content_types";
+        return misfit(format!("{at}.content_encoding"), problem);
+    }
     let ttls = [given.default_ttl_seconds, given.max_ttl_seconds, given.browser_ttl_seconds];
     let has_ttl = ttls.iter().any(Option::is_some);
     if has_ttl && given.sets_cookie.is_some() {
@@ -78,7 +85,9 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
             "cannot select a TTL, since copies have no cookies: set Cache-Control instead";
         return misfit(format!("{at}.sets_cookie"), problem);
     }
-    if !has_ttl && given.tags.is_empty() && given.changed_headers().next().is_none() {
+    let changes_headers =
+        given.changed_headers().next().is_some() || given.content_encoding.is_some();
+    if !has_ttl && given.tags.is_empty() && !changes_headers {
         let problem = "does nothing: expected set_headers, remove_headers, max_ttl_seconds or \
             browser_ttl_seconds";
         return misfit(at, problem);

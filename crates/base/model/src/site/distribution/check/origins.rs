@@ -6,7 +6,7 @@ use crate::distribution::Distribution;
 use crate::field::FieldName;
 use crate::limits::origins::{
     ORIGIN_GROUPS_MAX, ORIGIN_HEADERS_MAX, ORIGIN_REQUESTS_MAX, ORIGIN_ROOTS_BYTES_MAX,
-    ORIGINS_MAX, POOL_MEMBERS_MAX, QUIET_SECONDS_MAX, VIA_MAX, WEIGHT_MAX,
+    ORIGINS_MAX, POOL_MEMBERS_MAX, QUIET_SECONDS_MAX, REDIRECT_HOSTS_MAX, VIA_MAX, WEIGHT_MAX,
 };
 use crate::misfit::Misfit;
 use crate::origin::{FAILOVER_CODES, HostHeader, Origin, OriginGroup};
@@ -53,6 +53,10 @@ pub(super) fn all(given: &Distribution) -> Result<(), Misfit> {
         origin(&format!("origins[{at}]"), one)?;
         membership(&format!("origins[{at}]"), one, &given.origin_groups)?;
     }
+    if given.prefer.is_some() && !given.origin_groups.iter().any(OriginGroup::is_pool) {
+        let problem = "only for a site with a pool: list several origins, or remove it";
+        return misfit("prefer", problem);
+    }
     count("origin_groups", given.origin_groups.len(), ORIGIN_GROUPS_MAX)?;
     for (at, one) in given.origin_groups.iter().enumerate() {
         let earlier = given.origin_groups[..at].iter().map(|group| &group.id);
@@ -86,6 +90,7 @@ fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
         within(&format!("{at}.{key}"), value, low, high)?;
     }
     count(&format!("{at}.via"), origin.via.len(), VIA_MAX)?;
+    count(&format!("{at}.follow_redirects"), origin.follow_redirects.len(), REDIRECT_HOSTS_MAX)?;
     if let Some(name) = origin.tunnel() {
         tunnel(at, origin, name)?;
     } else if let Some(name) = origin.local() {

@@ -14,34 +14,54 @@ const LINKS_MAX: usize = 2_048;
 
 type Window = BTreeMap<(Tier, End), LinkCounts>;
 
+/// The links of one round.
 #[derive(Default)]
-pub(super) struct LinkWindows {
+pub(crate) struct LinkSums {
+    /// Those of viewers by tier, which nearly every request has.
+    viewers: [LinkCounts; Tier::ALL.len()],
+    others: Window,
+}
+
+#[derive(Default)]
+pub(crate) struct LinkWindows {
     /// The number of the current window since 1970.
     number: u64,
     previous: Window,
     current: Window,
-    /// The viewers' links of the current window by tier, which every request has.
-    viewers: [LinkCounts; Tier::ALL.len()],
 }
 
-impl LinkWindows {
-    /// Counts a request that ended at `now`, in seconds since 1970.
-    pub(super) fn add(&mut self, account: &Account, now: u64) {
-        self.advance(now);
+impl LinkSums {
+    pub(crate) fn add(&mut self, account: &Account) {
         if account.viewer.is_some() {
             count(&mut self.viewers[account.tier as usize], account);
         }
-        match (&account.source, &account.distribution) {
-            _ if account.collapsed => {}
-            (Source::Peer(name, tier), _) => self.count(account, End::Peer(name.clone(), *tier)),
-            (Source::Origin, Some(name)) => self.count(account, End::Origin(name.clone())),
-            (Source::Origin | Source::Here, _) => {}
+        let end = match (&account.source, &account.distribution) {
+            _ if account.collapsed => return,
+            (Source::Peer(name, tier), _) => End::Peer(name.clone(), *tier),
+            (Source::Origin, Some(name)) => End::Origin(name.clone()),
+            (Source::Origin | Source::Here, _) => return,
+        };
+        count(self.others.entry((account.tier, end)).or_default(), account);
+    }
+}
+
+impl LinkWindows {
+    /// Merges the `sums` of requests that ended at `now`, in seconds since 1970.
+    pub(crate) fn add(&mut self, sums: &LinkSums, now: u64) {
+        self.advance(now);
+        let viewers = Tier::ALL.into_iter().zip(&sums.viewers);
+        for (tier, more) in viewers.filter(|(_, more)| more.requests > 0) {
+            add(self.current.entry((tier, End::Viewers)).or_default(), more);
+        }
+        for (link, more) in &sums.others {
+            if self.current.len() < LINKS_MAX || self.current.contains_key(link) {
+                add(self.current.entry(link.clone()).or_default(), more);
+            }
         }
     }
 
-    pub(super) fn links(&mut self, now: u64) -> Links {
+    pub(crate) fn links(&mut self, now: u64) -> Links {
         self.advance(now);
-        self.enter_viewers();
         let mut all = self.previous.clone();
         for (link, more) in &self.current {
             add(all.entry(link.clone()).or_default(), more);
@@ -52,24 +72,9 @@ impl LinkWindows {
     fn advance(&mut self, now: u64) {
         let number = now / WINDOW_SECONDS;
         if number > self.number {
-            self.enter_viewers();
             let ended = std::mem::take(&mut self.current);
             self.previous = if number == self.number + 1 { ended } else { Window::new() };
             self.number = number;
-        }
-    }
-
-    fn count(&mut self, account: &Account, end: End) {
-        let link = (account.tier, end);
-        if self.current.len() < LINKS_MAX || self.current.contains_key(&link) {
-            count(self.current.entry(link).or_default(), account);
-        }
-    }
-
-    fn enter_viewers(&mut self) {
-        let viewers = Tier::ALL.into_iter().zip(std::mem::take(&mut self.viewers));
-        for (tier, more) in viewers.filter(|(_, more)| more.requests > 0) {
-            add(self.current.entry((tier, End::Viewers)).or_default(), &more);
         }
     }
 }
@@ -97,9 +102,11 @@ mod tests {
         let source = Source::Peer(peer, Tier::Shield);
         let sent = Account { source, ..Account::open(Moment::START, Tier::Regional, Method::GET) };
         let mut windows = LinkWindows::default();
-        windows.add(&sent, 150);
-        windows.add(&Account { collapsed: true, ..sent.clone() }, 150);
-        windows.add(&sent, 165);
+        for (collapsed, now) in [(false, 150), (true, 150), (false, 165)] {
+            let mut sums = LinkSums::default();
+            sums.add(&Account { collapsed, ..sent.clone() });
+            windows.add(&sums, now);
+        }
         let mut requests = |now| {
             let Links { seconds, links } = windows.links(now);
             (seconds, links.iter().map(|(_, counts)| counts.requests).sum::<u64>())

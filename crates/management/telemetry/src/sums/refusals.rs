@@ -7,7 +7,7 @@ use model::traffic::RefusalCause;
 use ports::Account;
 use ports::account::Fault;
 
-use super::span::DISTRIBUTIONS_MAX;
+use super::DISTRIBUTIONS_MAX;
 
 /// What viewers or the site asked for, although no content is sent.
 const WANTED: [&str; 7] = [
@@ -31,28 +31,37 @@ const DECIDED_HERE: [&str; 6] = [
 
 /// The numbers of refusals by distribution, status and detail.
 #[derive(Default)]
-pub(super) struct Causes(BTreeMap<(Option<DistributionName>, u16, &'static str), u64>);
+pub(crate) struct Causes(BTreeMap<Cause, u64>);
+
+type Cause = (Option<DistributionName>, u16, &'static str);
 
 impl Causes {
-    /// Counts a request if it was refused. Beyond the limit, its distribution is not noted.
-    pub(super) fn add(&mut self, account: &Account) {
+    /// Counts a request if it was refused.
+    pub(crate) fn add(&mut self, account: &Account) {
         let Some((fault, detail)) = account.fault.zip(account.detail) else { return };
         let is_refused = match fault {
             Fault::Request => !WANTED.contains(&detail),
             Fault::Ours => DECIDED_HERE.contains(&detail),
         };
-        if !is_refused {
-            return;
+        if is_refused {
+            self.add_to((account.distribution.clone(), account.status.as_u16(), detail), 1);
         }
-        let mut cause = (account.distribution.clone(), account.status.as_u16(), detail);
+    }
+
+    pub(crate) fn join(&mut self, more: &Causes) {
+        more.0.iter().for_each(|(cause, count)| self.add_to(cause.clone(), *count));
+    }
+
+    /// Beyond the limit, the distribution is not noted.
+    fn add_to(&mut self, mut cause: Cause, count: u64) {
         if self.0.len() >= DISTRIBUTIONS_MAX && !self.0.contains_key(&cause) {
             cause.0 = None;
         }
-        *self.0.entry(cause).or_default() += 1;
+        *self.0.entry(cause).or_default() += count;
     }
 
     /// All causes, with their numbers.
-    pub(super) fn counts(&self) -> impl Iterator<Item = (RefusalCause, u64)> {
+    pub(crate) fn counts(&self) -> impl Iterator<Item = (RefusalCause, u64)> {
         self.0.iter().map(|((distribution, status, detail), count)| {
             let distribution = distribution.as_ref().map(ToString::to_string);
             (RefusalCause { distribution, status: *status, detail: (*detail).to_owned() }, *count)

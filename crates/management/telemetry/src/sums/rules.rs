@@ -11,10 +11,10 @@ const RULES_MAX: usize = 5_000;
 
 /// Matches and refusals, by distribution and rule.
 #[derive(Default)]
-pub(super) struct Rules(BTreeMap<(DistributionName, String), [u64; 2]>);
+pub(crate) struct Rules(BTreeMap<(DistributionName, String), [u64; 2]>);
 
 impl Rules {
-    pub(super) fn add(&mut self, account: &Account) {
+    pub(crate) fn add(&mut self, account: &Account) {
         let Some((site, rules)) = account.distribution.as_ref().zip(account.rules.as_ref()) else {
             return;
         };
@@ -23,11 +23,11 @@ impl Rules {
         }
     }
 
-    pub(super) fn join(&mut self, more: &Rules) {
+    pub(crate) fn join(&mut self, more: &Rules) {
         more.0.iter().for_each(|(rule, counts)| self.add_to(rule.clone(), *counts));
     }
 
-    pub(super) fn counts(&self) -> Vec<RuleCounts> {
+    pub(crate) fn counts(&self) -> Vec<RuleCounts> {
         let all = self.0.iter().map(|((site, rule), [matches, refusals])| RuleCounts {
             distribution: site.to_string(),
             rule: rule.clone(),

@@ -3,10 +3,20 @@
 import { get, segments, send } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import { Table, text } from "../lib/table.js";
-import { button, card, empty, field, form, input, notice, row, submit } from "../lib/widgets.js";
+import {
+  button,
+  card,
+  empty,
+  field,
+  form,
+  heading,
+  input,
+  notice,
+  row,
+  submit,
+} from "../lib/widgets.js";
 
-export function notificationsCard(page) {
-  if (!page.can("write", true)) return null;
+export function notifications(page) {
   const result = h("div", { role: "status" });
   const load = async () => table.update((await get("/v1/resources/notification")).resources);
   const test = async (name) => {
@@ -65,5 +75,8 @@ export function notificationsCard(page) {
     ),
   );
   page.load(load);
-  return card("Notifications", table.element, result, add);
+  return [
+    heading("Notifications", "Each gets one message when a problem begins, and one when it ends."),
+    card("Receivers", table.element, result, add),
+  ];
 }

@@ -1,0 +1,160 @@
+//! Chooses the way of a pass or a write, and measures the ways. `flow::ways` has the rules.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flow::nearest::NOTICEABLE;
+use flow::ways::{Connections, MEASUREMENTS, OriginRtts};
+use futures_util::FutureExt;
+use futures_util::future::join;
+use model::limits::origins::REPLAY_BYTES_MAX;
+use model::{CacheKey, NodeName, Origin, Path};
+use ports::resolved::Resolved;
+use ports::{Host, Peers, authenticates_connection};
+use wire::origins::{Endpoint, GetOriginRtt, OriginAddress};
+use wire::relay::RELAY_PROTOCOL;
+
+use crate::origin::outgoing::Outgoing;
+use crate::origin::relay::Relay;
+use crate::origin::shields;
+use crate::world::World;
+use crate::world::health::adaptive::extension;
+use crate::world::health::{OriginHealth, lock};
+
+/// The relay for `outgoing`; `None` if this node sends it itself.
+pub(super) fn choose(
+    world: &World,
+    resolved: &Resolved,
+    origin: &Origin,
+    health: &Arc<OriginHealth>,
+    outgoing: &Outgoing,
+) -> Option<Box<Relay>> {
+    if !outgoing.may_be_relayed {
+        return None;
+    }
+    let now = world.host.now();
+    let tls = outgoing.uses_tls(origin);
+    let connections = Connections {
+        // With `via` or a tunnel, the TCP handshake is made beside the origin.
+        direct_handshakes: u32::from(tls) + u32::from(!origin.is_relayed()),
+        relay_handshakes: u32::from(tls) + 1,
+        is_indirect: !origin.via.is_empty(),
+        keepalive: origin.keepalive_timeout(),
+    };
+    let mut ways = lock(&health.ways);
+    if authenticates_connection(outgoing.headers.base()) {
+        ways.note_login(now);
+    }
+    if ways.take_review(now) {
+        let candidate = candidate(world, origin)
+            .filter(|_| connections.direct_handshakes > 0 || connections.is_indirect);
+        if let Some(relay) = ways.review(now, candidate.as_ref()).then_some(candidate).flatten() {
+            let survey = Survey {
+                host: world.host.clone(),
+                peers: world.peers.clone(),
+                node: world.name.clone(),
+                relay,
+                query: GetOriginRtt(Endpoint::with_tls(origin, tls)),
+                connections,
+            };
+            world.host.spawn(survey.run(health.clone()).boxed());
+        }
+    }
+    let node = ways.choose(now, connections)?.clone();
+    let paths = group_of(&resolved.requested_url.path);
+    if ways.is_long(now, paths) {
+        return None;
+    }
+    drop(ways);
+    let site = &resolved.distribution;
+    let state = world.ledger.state();
+    // A function may have changed the origin, and the relay only knows those of the log.
+    let is_logged = || {
+        state
+            .distribution_in(&site.name, site.version)
+            .is_some_and(|it| it.origins.contains(origin))
+    };
+    (may_relay_for(origin) && is_short(origin, outgoing) && is_logged()).then(|| {
+        Box::new(Relay {
+            node,
+            origin: OriginAddress::of(site, origin, tls),
+            health: health.clone(),
+            paths,
+            may_repeat: outgoing.may_be_repeated(),
+            relayed_by: outgoing.relayed_by.clone(),
+        })
+    })
+}
+
+/// The hash of the first segment and the extension of `path`. Files at the top only differ by the latter.
+fn group_of(path: &Path) -> u64 {
+    let extension = extension(path);
+    let first = path.without_query().split_inclusive('/').nth(1);
+    let first = first.filter(|it| it.ends_with('/') || extension.is_none());
+    let parts = [first, extension].map(|it| it.unwrap_or_default().as_bytes());
+    CacheKey::of(&parts).ring_point()
+}
+
+/// Whether requests to `origin` may be relayed at all.
+pub(crate) fn may_relay_for(origin: &Origin) -> bool {
+    // Only the node that has checked what a request asks for may sign it.
+    let is_signed = origin.access.is_some();
+    let is_own_machine = origin.is_loopback() && origin.via.is_empty();
+    !(origin.direct || is_signed || is_own_machine)
+}
+
+/// Whether `outgoing` fits into one message, and is not known to last longer than a relay's restart.
+fn is_short(origin: &Origin, outgoing: &Outgoing) -> bool {
+    let is_small = outgoing.body.bytes().is_some_and(|bytes| bytes <= REPLAY_BYTES_MAX as u64);
+    is_small && outgoing.websocket.is_none() && !origin.may_be_quiet(outgoing.headers.base())
+}
+
+/// The shield that would relay for this node. One beside this node is no nearer to the origin.
+fn candidate(world: &World, origin: &Origin) -> Option<NodeName> {
+    if !may_relay_for(origin) || !world.all_speak(RELAY_PROTOCOL) {
+        return None;
+    }
+    let key = CacheKey::of(&[origin.server().as_bytes(), world.name.as_str().as_bytes()]);
+    let shield = shields::relays(world, origin, &key).into_iter().next()?;
+    let is_beside = world.peers.rtt(&shield).is_some_and(|rtt| rtt < NOTICEABLE / 2);
+    (!is_beside && !world.outliers.is_slow(&shield)).then_some(shield)
+}
+
+/// Measures how far the origin is from this node and from a relay, by TCP handshakes.
+struct Survey {
+    host: Arc<dyn Host>,
+    peers: Arc<dyn Peers>,
+    node: NodeName,
+    relay: NodeName,
+    query: GetOriginRtt,
+    connections: Connections,
+}
+
+impl Survey {
+    async fn run(self, health: Arc<OriginHealth>) {
+        let mut all = Vec::new();
+        let result = loop {
+            let Some((link, rtts)) = self.measure().await else { return };
+            if !rtts.may_favor_relay(link, self.connections) {
+                break None;
+            }
+            // This opens the connection before a request needs it.
+            self.peers.is_relay_open(&self.relay);
+            all.push(rtts);
+            if let Ok(all) = <[OriginRtts; MEASUREMENTS]>::try_from(all.as_slice()) {
+                break Some((link, all));
+            }
+        };
+        lock(&health.ways).note_measured(self.host.now(), self.relay, result);
+    }
+
+    /// The RTT to the relay, and those to the origin.
+    async fn measure(&self) -> Option<(Duration, OriginRtts)> {
+        let [own, relays] = [&self.node, &self.relay].map(|it| self.peers.query(it, &self.query));
+        let (direct, relay) = join(own, relays).await;
+        let link = self.peers.rtt(&self.relay)?;
+        let relay = relay??;
+        // A node that cannot connect has a fallback, which is no nearer than the relay.
+        Some((link, OriginRtts { direct: direct?.unwrap_or(link + relay), relay }))
+    }
+}

@@ -1,0 +1,103 @@
+//! Sends one file: its type and validators, conditions and ranges.
+
+use std::io;
+use std::ops::Range;
+
+use bytes::Bytes;
+use caching::{Condition, Ranged};
+use futures_util::stream;
+use http::header::{ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, DATE, ETAG, LAST_MODIFIED};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, Method, Response, StatusCode};
+use http_body_util::StreamBody;
+use http_body_util::combinators::UnsyncBoxBody;
+use hyper::body::Frame;
+use model::Path;
+use tokio::task::spawn_blocking;
+
+use crate::content::Content;
+
+pub(crate) type Body = UnsyncBoxBody<Bytes, io::Error>;
+
+/// Completes the `response` with `content`, as far as the request's conditions and range want it.
+pub(crate) fn send(
+    request: &Parts,
+    content: Content,
+    response: &mut Response<Body>,
+) -> io::Result<()> {
+    let length = content.length();
+    let headers = response.headers_mut();
+    let Parts { method, headers: conditions, .. } = request;
+    let (status, bytes) = match caching::evaluate(method, conditions, StatusCode::OK, headers) {
+        Condition::NotModified => (StatusCode::NOT_MODIFIED, 0..0),
+        Condition::PreconditionFailed => (StatusCode::PRECONDITION_FAILED, 0..0),
+        Condition::Proceed => {
+            match caching::resolve(method, conditions, StatusCode::OK, headers, length) {
+                Ranged::Whole | Ranged::Parts(_) => (StatusCode::OK, 0..length),
+                Ranged::Part(range) => {
+                    headers.insert(CONTENT_RANGE, caching::content_range(range, length));
+                    (StatusCode::PARTIAL_CONTENT, range.first..range.last + 1)
+                }
+                Ranged::Unsatisfiable => {
+                    headers.insert(CONTENT_RANGE, caching::unsatisfied_range(length));
+                    (StatusCode::RANGE_NOT_SATISFIABLE, 0..0)
+                }
+            }
+        }
+    };
+    match status {
+        StatusCode::NOT_MODIFIED => headers.remove(CONTENT_LENGTH),
+        _ => headers.insert(CONTENT_LENGTH, (bytes.end - bytes.start).into()),
+    };
+    *response.status_mut() = status;
+    if method == Method::GET {
+        *response.body_mut() = body(content, bytes);
+    }
+    Ok(())
+}
+
+/// A 304 cannot remove a header, so the names of the file's `own` ones are a part of its version.
+#[expect(clippy::disallowed_methods, reason = "it is the origin, whose clock made the file times")]
+pub(crate) fn add_validators(
+    content: &Content,
+    own: &HeaderMap,
+    headers: &mut HeaderMap,
+) -> io::Result<()> {
+    let names = String::from_iter(own.keys().map(|name| format!("{name}:")));
+    let now = std::time::SystemTime::now();
+    for (name, value) in [
+        (ETAG, content.etag(&names)),
+        (LAST_MODIFIED, httpdate::fmt_http_date(content.changed().min(now))),
+        (DATE, httpdate::fmt_http_date(now)),
+        (ACCEPT_RANGES, "bytes".to_owned()),
+    ] {
+        headers.insert(name, value.try_into().map_err(io::Error::other)?);
+    }
+    Ok(())
+}
+
+fn body(content: Content, bytes: Range<u64>) -> Body {
+    let next = |(mut content, bytes): (Content, Range<u64>)| async move {
+        if bytes.is_empty() {
+            return Ok(None);
+        }
+        let read = move || {
+            let chunk = content.read(bytes.start, bytes.end)?;
+            let rest = bytes.start + chunk.len() as u64..bytes.end;
+            Ok(Some((Frame::data(chunk), (content, rest))))
+        };
+        spawn_blocking(read).await?
+    };
+    Body::new(StreamBody::new(stream::try_unfold((content, bytes), next)))
+}
+
+pub(crate) fn content_type(path: &Path) -> HeaderValue {
+    let media_type = mime_guess::from_path(path.as_str()).first_raw();
+    match media_type.unwrap_or("application/octet-stream") {
+        // A page may name another charset itself.
+        text if text.starts_with("text/") && text != "text/html" => {
+            format!("{text}; charset=utf-8").try_into().expect("media types are printable")
+        }
+        other => HeaderValue::from_static(other),
+    }
+}

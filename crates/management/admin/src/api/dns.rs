@@ -1,0 +1,45 @@
+//! `/v1/dns`. Providers are written as resources.
+
+use axum::Json;
+use manage::view::{DnsRefresh, DnsRestore, DomainRecords};
+use model::dns::DnsReport;
+
+use crate::api::problems::{ReadProblems, WriteProblems};
+use crate::extract::{Authorized, Given, Reply};
+use crate::routes::{Routes, routes};
+
+pub(super) fn routes() -> Routes {
+    routes!(get_dns, refresh_dns, restore_dns)
+}
+
+/// The wanted DNS records of each domain, and those that its name servers give
+#[utoipa::path(
+    get, path = "/v1/dns", tag = "mesh",
+    responses((status = 200, description = "As the leader knows them", body = DnsReport), ReadProblems)
+)]
+async fn get_dns(session: Authorized) -> Reply<DnsReport> {
+    Ok(Json(session.dns_report().await?))
+}
+
+/// Read domains at their DNS providers, and agree that records are replaced
+///
+/// An agreement holds only for exactly these records. The answer waits up to 10 s for providers.
+#[utoipa::path(
+    post, path = "/v1/dns", tag = "mesh", request_body = DnsRefresh,
+    responses((status = 200, description = "After the reads", body = DnsReport), WriteProblems)
+)]
+async fn refresh_dns(session: Authorized, Given(request): Given<DnsRefresh>) -> Reply<DnsReport> {
+    Ok(Json(session.refresh_dns(request).await?))
+}
+
+/// Put the DNS records back that the mesh has replaced
+#[utoipa::path(
+    post, path = "/v1/dns/restore", tag = "mesh", request_body = DnsRestore,
+    responses((status = 200, description = "They are back", body = DomainRecords), WriteProblems)
+)]
+async fn restore_dns(
+    session: Authorized,
+    Given(request): Given<DnsRestore>,
+) -> Reply<DomainRecords> {
+    Ok(Json(session.restore_dns(request).await?))
+}

@@ -1,0 +1,214 @@
+"""A stand-in for Cloudflare's API v4, with zones on the free plan, of which one has records.
+
+It follows the API reference and "Batch record changes" at developers.cloudflare.com. Those list
+no error codes: 1004, 81044, 81053 and 81058 are from users' reports, and the others approximate.
+"""
+
+import json
+import math
+import secrets
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import dns.exception
+from scripted_origin import Reply
+from stand_in import Call, StandIn
+from zone import APEX, Record, is_within, rrset
+
+BATCH_CHANGES_MAX = 200
+ADDRESS_TYPES = ("A", "AAAA", "CNAME")
+OTHER_ZONES = [("1" * 32, "hop.example"), ("2" * 32, "myshop.example")]
+TIME = "2026-01-01T05:20:00.12345Z"
+
+
+class ApiError(Exception):
+    def __init__(self, status: int, code: int, message: str, **more: Any) -> None:
+        errors = [{"code": code, "message": message, **more}]
+        body = {"result": None, "success": False, "errors": errors, "messages": []}
+        self.reply = Reply(status, {"Content-Type": "application/json"}, json.dumps(body).encode())
+
+
+def invalid(code: int, message: str) -> ApiError:
+    cause = {"code": code, "message": message}
+    return ApiError(400, 1004, "DNS Validation Error", error_chain=[cause])
+
+
+class Cloudflare(StandIn):
+    ttl_seconds = 60
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.secret = secrets.token_urlsafe(30)
+        self.zone_id = secrets.token_hex(16)
+        self.ignores_name_filter = False
+        self.throttled_until = 0.0
+
+    def settings(self, directory: Path) -> str:
+        (directory / "cloudflare.token").write_text(f"{self.secret}\n")
+        return f"""
+kind = "cloudflare"
+token_file = "cloudflare.token"
+server = "{self.url}/client/v4"
+name_servers = ["{self.name_server}"]
+"""
+
+    def throttle(self, seconds: int) -> None:
+        """Every call gets 429 for so long."""
+        self.throttled_until = time.monotonic() + seconds
+
+    def handle(self, call: Call) -> Reply:
+        if (left := self.throttled_until - time.monotonic()) > 0:
+            message = "Please wait and consider throttling your request speed"
+            reply = ApiError(429, 971, message).reply
+            reply.headers["retry-after"] = str(math.ceil(left))
+            return reply
+        try:
+            body = self.route(call) | {"success": True, "errors": [], "messages": []}
+        except ApiError as error:
+            return error.reply
+        return Reply(200, {"Content-Type": "application/json"}, json.dumps(body).encode())
+
+    def route(self, call: Call) -> dict[str, Any]:
+        request = call.request
+        if request.headers["Authorization"] != f"Bearer {self.secret}":
+            raise ApiError(403, 9109, "Invalid access token")
+        match request.method, request.path.split("/")[1:]:
+            case "GET", ["client", "v4", "zones"]:
+                zones = [*OTHER_ZONES, (self.zone_id, APEX)]
+                found = [it for it in zones if call.query.get("name", it[1]).lower() == it[1]]
+                return self.page(call, [describe_zone(*it) for it in found], 50)
+            case "GET", ["client", "v4", "zones", self.zone_id]:
+                return {"result": describe_zone(self.zone_id, APEX)}
+            case "GET", ["client", "v4", "zones", self.zone_id, "dns_records"]:
+                return self.page(call, self.list_records(call.query), 5_000_000)
+            case "POST", ["client", "v4", "zones", self.zone_id, "dns_records", "batch"]:
+                if request.headers.get_content_type() != "application/json":
+                    raise ApiError(400, 9207, "Request body is invalid.")
+                return {"result": self.batch(json.loads(request.body))}
+        message = f"Could not route to {request.path}, perhaps your object identifier is invalid?"
+        raise ApiError(404, 7003, message)
+
+    def list_records(self, query: dict[str, str]) -> list[dict[str, Any]]:
+        name = query.get("name.exact", query.get("name"))
+        records = sorted(self.zone.listed, key=lambda it: (it.type, it.name, it.id))
+        if name and not self.ignores_name_filter:
+            records = [it for it in records if it.name == name.lower()]
+        return [describe(it) for it in records if query.get("type", it.type) == it.type]
+
+    def page(self, call: Call, items: list[Any], per_page_max: int) -> dict[str, Any]:
+        number = int(call.query.get("page", 1))
+        requested = int(call.query.get("per_page", 20))
+        if number < 1 or not 1 <= requested <= per_page_max:
+            raise ApiError(400, 1001, "Invalid page or per_page")
+        size = min(requested, self.page_size)
+        result = items[(number - 1) * size : number * size]
+        info = {
+            "page": number,
+            "per_page": size,
+            "count": len(result),
+            "total_count": len(items),
+            "total_pages": math.ceil(len(items) / size),
+        }
+        return {"result": result, "result_info": info}
+
+    def batch(self, body: dict[str, Any]) -> dict[str, Any]:
+        """One transaction, which reaches the name server record by record."""
+        order = ("deletes", "patches", "puts", "posts")
+        changes = [(action, fields) for action in order for fields in body.get(action) or []]
+        if not 0 < len(changes) <= BATCH_CHANGES_MAX:
+            raise ApiError(400, 9207, "Request body is invalid.")
+        records = {record.id: record for record in self.zone.listed}
+        states = []
+        result: dict[str, Any] = dict.fromkeys(order)
+        for action, fields in changes:
+            if action != "posts" and fields.get("id") not in records:
+                raise ApiError(404, 81044, "Record does not exist.")
+            if action == "posts":
+                record = parse(fields)
+            else:
+                record = old = records.pop(fields["id"])
+            if action in ("patches", "puts"):
+                unchanged = describe(old) if action == "patches" else {}
+                record = replace(parse(unchanged | fields), id=old.id)
+                # Since June 2026 (API deprecations, "DNS Record Type Updates via API").
+                if record.type != old.type:
+                    raise invalid(9000, "The type of a DNS record cannot be changed.")
+            if action != "deletes":
+                check_conflicts(record, list(records.values()))
+                records[record.id] = record
+            result[action] = [*(result[action] or []), describe(record)]
+            states.append(list(records.values()))
+        self.zone.commit(*states)
+        return result
+
+
+def describe_zone(zone_id: str, name: str) -> dict[str, Any]:
+    return {
+        "id": zone_id,
+        "name": name,
+        "status": "active",
+        "paused": False,
+        "type": "full",
+        "name_servers": [f"ns.{name}"],
+        "original_name_servers": None,
+    }
+
+
+def describe(record: Record) -> dict[str, Any]:
+    return {
+        "id": record.id,
+        "name": record.name,
+        "type": record.type,
+        "content": record.value,
+        "proxiable": record.type in ADDRESS_TYPES,
+        "proxied": record.proxied,
+        "ttl": record.ttl,
+        "settings": {},
+        "meta": {},
+        "comment": None,
+        "tags": [],
+        "created_on": TIME,
+        "modified_on": TIME,
+    }
+
+
+def parse(fields: dict[str, Any]) -> Record:
+    if not all(isinstance(fields.get(key), str) for key in ("name", "type", "content")):
+        raise invalid(9000, "DNS name, type and content are required.")
+    name = fields["name"].lower().removesuffix(".").replace("@", APEX)
+    proxied = fields.get("proxied", False)
+    ttl = fields.get("ttl", 1)
+    if not isinstance(proxied, bool):
+        raise invalid(9003, "Invalid 'proxied' value, must be a boolean")
+    if ttl != 1 and ttl not in range(60, 86401):
+        raise invalid(9021, "TTL must be between 60 and 86400 seconds, or 1 for Automatic.")
+    if fields.get("tags"):
+        raise invalid(9300, "DNS record has 1 tags, exceeding the quota of 0.")
+    if len(fields.get("comment") or "") > 100:
+        raise invalid(9313, "DNS record comment exceeds the maximum length of 100 characters.")
+    record = Record(
+        name if is_within(name, APEX) else f"{name}.{APEX}",
+        fields["type"],
+        fields["content"].removesuffix("."),
+        1 if proxied else ttl,
+        proxied,
+    )
+    try:
+        rrset(record)
+    except dns.exception.DNSException:
+        raise invalid(9005, f"Content for {record.type} record is invalid.") from None
+    return record
+
+
+def check_conflicts(record: Record, records: list[Record]) -> None:
+    for other in (it for it in records if it.name == record.name):
+        types = {record.type, other.type}
+        if (other.type, other.value.strip('"')) == (record.type, record.value.strip('"')):
+            raise ApiError(400, 81058, "An identical record already exists.")
+        if "CNAME" in types and types <= set(ADDRESS_TYPES):
+            message = "An A, AAAA, or CNAME record with that host already exists."
+            raise ApiError(400, 81053, message)
+        if other.type == "NS" and record.type != "NS":
+            raise ApiError(400, 81056, "NS records with that host already exist.")

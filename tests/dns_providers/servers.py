@@ -1,0 +1,215 @@
+"""Real servers on loopback: Knot, moto and pebble. Each ends with the mesh that it is given."""
+
+import json
+import os
+import secrets
+import ssl
+import subprocess
+from contextlib import closing
+from http.client import HTTPSConnection
+from pathlib import Path
+from xml.etree import ElementTree
+
+import dns.query
+import dns.rcode
+import dns.rdatatype
+import dns.tsig
+import dns.update
+import dns.zone
+import route53
+from kit import Mesh, Node, eventually, request
+from route53 import tag
+from zone import APEX, SOA, NameServer, Record, free_dns_port, resolve, rrset, split
+
+MOTO_PYTHON = Path(__file__).parents[2] / "target/origin-tools/bin/python"
+# moto refuses a CREATE that equals any earlier one, even if that set has been deleted since.
+# Route 53 does not, and an edge that returns needs it.
+MOTO = """
+import moto.route53.models, moto.server
+moto.route53.models.ChangeList.__contains__ = lambda *_: False
+moto.server.main()
+"""
+
+
+class Server:
+    """A process with a directory of its own."""
+
+    def __init__(self, mesh: Mesh, name: str) -> None:
+        self.mesh = mesh
+        self.directory = mesh.directory / name
+        self.directory.mkdir()
+
+    def start(self, *command: str, **variables: str) -> None:
+        with open(self.directory / "log", "wb") as log:
+            process = subprocess.Popen(
+                command,
+                cwd=self.directory,
+                env=os.environ | variables,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
+        self.mesh.callback(process.wait)
+        self.mesh.callback(process.kill)
+
+    def run(self, *command: str) -> str:
+        ended = subprocess.run(command, cwd=self.directory, capture_output=True, check=True)
+        return ended.stdout.decode()
+
+    def log(self) -> str:
+        return (self.directory / "log").read_text()
+
+
+class Knot(Server):
+    """Accepts updates with a key of Knot's `keymgr`, and with one of BIND's `tsig-keygen`."""
+
+    ttl_seconds = 1
+
+    def __init__(self, mesh: Mesh) -> None:
+        super().__init__(mesh, "knot")
+        self.name_server = f"127.0.0.1:{free_dns_port()}"
+        self.keymgr_key = self.new_keymgr_key()
+        self.bind_key = self.run("/usr/sbin/tsig-keygen", "-a", "hmac-sha512", "bind")
+        # The key file that `settings` writes.
+        self.key = self.keymgr_key
+        bind_secret = self.bind_key.split('"')[3]
+        self.own_key = dns.tsig.Key("bind", bind_secret, "hmac-sha512")
+        (self.directory / "zone").write_text(f"@ 300 SOA {SOA}\n@ 300 NS ns.other.example.\n")
+        (self.directory / "knot.conf").write_text(f"""
+server:
+  listen: {self.name_server.replace(":", "@")}
+  rundir: {self.directory}
+  udp-workers: 1
+  tcp-workers: 1
+  background-workers: 1
+log:
+  - target: stderr
+    any: debug
+database:
+  storage: {self.directory}
+{self.keymgr_key}
+  - id: bind
+    algorithm: hmac-sha512
+    secret: {bind_secret}
+acl:
+  - id: keys
+    key: [shoal, bind]
+    action: [update, transfer]
+zone:
+  - domain: {APEX}
+    file: {self.directory}/zone
+    acl: keys
+""")
+        self.start("/usr/sbin/knotd", "--config=knot.conf")
+        eventually("Knot serves the zone", lambda: resolve(self.name_server, APEX, "SOA"))
+
+    def new_keymgr_key(self) -> str:
+        return self.run("/usr/sbin/keymgr", "-t", "shoal", "hmac-sha256")
+
+    def settings(self, directory: Path) -> str:
+        (directory / "tsig.key").write_text(self.key)
+        return f"""
+kind = "rfc2136"
+key_file = "tsig.key"
+server = "{self.name_server}"
+name_servers = ["{self.name_server}"]
+"""
+
+    def add(self, *records: Record) -> None:
+        update = dns.update.UpdateMessage(APEX, keyring=self.own_key)
+        update.update.extend(map(rrset, records))
+        host, port = split(self.name_server)
+        assert dns.query.tcp(update, host, 10, port).rcode() == dns.rcode.NOERROR
+
+    def records(self) -> set[Record]:
+        host, port = split(self.name_server)
+        transfer = dns.query.xfr(host, APEX, port=port, keyring=self.own_key, relativize=False)
+        return {
+            Record(name.to_text(omit_final_dot=True), value.rdtype.name, value.to_text(), ttl)
+            for name, ttl, value in dns.zone.from_xfr(transfer, relativize=False).iterate_rdatas()
+            if value.rdtype not in (dns.rdatatype.SOA, dns.rdatatype.NS)
+        }
+
+
+class Moto(Server):
+    """moto's Route 53, with a name server that gives what it lists."""
+
+    ttl_seconds = 1
+
+    def __init__(self, mesh: Mesh) -> None:
+        super().__init__(mesh, "moto")
+        port = free_dns_port()
+        self.address = f"127.0.0.1:{port}"
+        self.start(str(MOTO_PYTHON), "-c", MOTO, "--host=127.0.0.1", f"--port={port}")
+        zone = [tag("Name", APEX), tag("CallerReference", "1")]
+        created = eventually(
+            "moto answers", lambda: self.call("/hostedzone", "CreateHostedZoneRequest", *zone)
+        )
+        self.zone_id = created.findtext("{*}HostedZone/{*}Id").rpartition("/")[2]
+        self.name_server = NameServer(lambda: list(self.records())).address
+
+    def settings(self, directory: Path) -> str:
+        url = f"http://{self.address}"
+        return route53.settings(directory, secrets.token_urlsafe(30), url, self.name_server)
+
+    def add(self, *records: Record) -> None:
+        sets = map(route53.describe_set, route53.group(list(records)).values())
+        changes = (tag("Change", tag("Action", "CREATE"), it) for it in sets)
+        batch = tag("ChangeBatch", tag("Changes", *changes))
+        self.call(f"/hostedzone/{self.zone_id}/rrset", "ChangeResourceRecordSetsRequest", batch)
+
+    def records(self) -> set[Record]:
+        sets = self.call(f"/hostedzone/{self.zone_id}/rrset").findall(".//{*}ResourceRecordSet")
+        records = (record for it in sets for record in route53.parse_set(it))
+        return {it for it in records if it.type not in ("SOA", "NS")}
+
+    def call(self, path: str, *document: str) -> ElementTree.Element:
+        # moto finds the service in the scope, and checks no signature.
+        scope = f"{route53.KEY_ID}/20260101/us-east-1/route53/aws4_request"
+        headers = {
+            "Authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0"
+        }
+        body = route53.document(*document).body if document else None
+        method = "POST" if document else "GET"
+        response = request(self.address, f"/2013-04-01{path}", method, body, headers)
+        assert response.status < 300, response.body
+        return ElementTree.fromstring(response.body)
+
+
+class Pebble(Server):
+    """An ACME CA that resolves names at `name_server`, and knows the ports of one edge."""
+
+    def __init__(self, mesh: Mesh, name_server: str, edge: Node, https_port: int) -> None:
+        super().__init__(mesh, "pebble")
+        self.address = f"127.0.0.1:{free_dns_port()}"
+        self.run(
+            *["openssl", "req", "-x509", "-nodes", "-days", "2", "-subj", "/CN=pebble"],
+            *["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
+            *["-addext", "subjectAltName=IP:127.0.0.1"],
+            *["-addext", "basicConstraints=critical,CA:FALSE"],
+            *["-keyout", "api.key", "-out", "api.pem"],
+        )
+        config = {
+            "listenAddress": self.address,
+            "certificate": "api.pem",
+            "privateKey": "api.key",
+            "httpPort": split(edge.http)[1],
+            "tlsPort": https_port,
+        }
+        (self.directory / "pebble.json").write_text(json.dumps({"pebble": config}))
+        self.start(
+            *["pebble", "-config", "pebble.json", "-dnsserver", name_server],
+            PEBBLE_VA_NOSLEEP="1",
+            PEBBLE_WFE_NONCEREJECT="0",
+            PEBBLE_AUTHZREUSE="0",
+        )
+        eventually("pebble answers", self.is_ready)
+
+    def is_ready(self) -> bool:
+        context = ssl.create_default_context(cafile=self.directory / "api.pem")
+        with closing(HTTPSConnection(self.address, context=context)) as connection:
+            connection.request("GET", "/dir")
+            return connection.getresponse().status == 200
+
+    def acme_table(self) -> str:
+        return f'[acme]\ndirectory = "https://{self.address}/dir"\nca_file = "pebble/api.pem"\n'

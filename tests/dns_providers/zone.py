@@ -1,0 +1,192 @@
+"""A zone in memory, and an authoritative name server for it."""
+
+import queue
+import secrets
+import socket
+import threading
+import time
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from socketserver import BaseRequestHandler, ThreadingTCPServer, ThreadingUDPServer
+
+import dns.flags
+import dns.message
+import dns.name
+import dns.query
+import dns.rcode
+import dns.rdata
+import dns.rdatatype
+import dns.rrset
+
+APEX = "shop.example"
+SOA = f"ns.{APEX}. hostmaster.{APEX}. 1 7200 900 1209600 900"
+# What name servers give for a proxied record of Cloudflare, and for an alias of Route 53.
+PROXY_ADDRESS = "127.0.9.250"
+
+
+@dataclass(frozen=True)
+class Record:
+    """`name` is in lower case, and has no final dot. `value` is kept as it was written."""
+
+    name: str
+    type: str
+    value: str
+    ttl: int = 300
+    # Cloudflare.
+    proxied: bool = False
+    id: str = field(default_factory=lambda: secrets.token_hex(16), compare=False, repr=False)
+    # Route 53: `HostedZoneId` and `EvaluateTargetHealth` of an alias, whose target is `value`.
+    alias: tuple[str, str] | None = None
+    # Route 53: `SetIdentifier` and `Weight`.
+    weighted: tuple[str, str] | None = None
+
+
+class Zone:
+    """The records that a provider lists, and those that its name server gives a little later."""
+
+    def __init__(self) -> None:
+        self.lock = threading.RLock()
+        self.listed: list[Record] = []
+        # Every state that the name server has had. The last is the one that it serves.
+        self.history: list[list[Record]] = [[]]
+        # The time that each step of a change takes to reach the name server.
+        self.propagation_seconds = 0.0
+        # While this is cleared, the name server stays as it is.
+        self.propagates = threading.Event()
+        self.propagates.set()
+        self.steps: queue.Queue[tuple[list[Record], threading.Event]] = queue.Queue()
+        threading.Thread(target=self.propagate, daemon=True).start()
+
+    def served(self) -> list[Record]:
+        return self.history[-1]
+
+    def edit(self, add: Iterable[Record] = (), remove: Iterable[Record] = ()) -> None:
+        """Somebody else's change. It is served when this returns."""
+        with self.lock:
+            is_served = self.commit([*(it for it in self.listed if it not in remove), *add])
+        is_served.wait()
+
+    def commit(self, *states: list[Record]) -> threading.Event:
+        """Lists the last state at once, and serves each in turn. The event is set after that."""
+        with self.lock:
+            for state in states:
+                self.listed = state
+                is_served = threading.Event()
+                self.steps.put((state, is_served))
+            return is_served
+
+    def propagate(self) -> None:
+        while True:
+            state, is_served = self.steps.get()
+            time.sleep(self.propagation_seconds)
+            self.propagates.wait()
+            self.history.append(state)
+            is_served.set()
+
+    def answers(self, name: str, kind: str = "A", since: int = 0) -> list[set[str]]:
+        """The values with which a query was answered in each state of the history."""
+        states = self.history[since:]
+        return [{it.value for it in look_up(state, name, kind) or []} for state in states]
+
+
+def look_up(records: list[Record], name: str, kind: str) -> list[Record] | None:
+    """The answer to a query, or None for NXDOMAIN (RFC 4592 §3.3.1)."""
+    records = [Record(APEX, "SOA", SOA), Record(APEX, "NS", f"ns.{APEX}."), *records]
+
+    def exists(node: str) -> bool:
+        return any(is_within(it.name, node) for it in records)
+
+    encloser = name
+    while not exists(encloser):
+        encloser = encloser.partition(".")[2]
+    source = name if encloser == name else f"*.{encloser}"
+    if not exists(source):
+        return None
+    found = [it for it in records if it.name == source]
+    # One proxied record makes the whole name proxied.
+    if any(it.proxied or it.alias for it in found):
+        others = [it for it in found if it.type not in ("A", "AAAA", "CNAME")]
+        found = [Record(name, "A", PROXY_ADDRESS), *others]
+    return [replace(it, name=name) for it in found if it.type in (kind, "CNAME")]
+
+
+def is_within(name: str, ancestor: str) -> bool:
+    return f".{name}".endswith(f".{ancestor}")
+
+
+def rrset(record: Record) -> dns.rrset.RRset:
+    """Raises a `DNSException` if the value does not fit the type."""
+    value = dns.rdata.from_text("IN", record.type, record.value, dns.name.root, relativize=False)
+    return dns.rrset.from_rdata(f"{record.name}.", record.ttl, value)
+
+
+class NameServer:
+    """Serves `records()` over TCP and UDP, at a free port of loopback."""
+
+    def __init__(self, records: Callable[[], list[Record]]) -> None:
+        self.records = records
+        self.queries = 0
+        self.address = f"127.0.0.1:{free_dns_port()}"
+        respond = self.respond
+
+        class Stream(BaseRequestHandler):
+            def handle(self) -> None:
+                with suppress(EOFError, ConnectionError):
+                    while True:
+                        query, _ = dns.query.receive_tcp(self.request)
+                        dns.query.send_tcp(self.request, respond(query))
+
+        class Datagram(BaseRequestHandler):
+            def handle(self) -> None:
+                query, connection = self.request
+                response = respond(dns.message.from_wire(query))
+                connection.sendto(response.to_wire(), self.client_address)
+
+        for kind, handler in [(ThreadingTCPServer, Stream), (ThreadingUDPServer, Datagram)]:
+            server = kind(split(self.address), handler)
+            server.daemon_threads = True
+            if kind is ThreadingTCPServer:
+                server.socket.listen(128)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+
+    def respond(self, query: dns.message.Message) -> dns.message.Message:
+        self.queries += 1
+        response = dns.message.make_response(query)
+        question = query.question[0]
+        name = question.name.to_text(omit_final_dot=True).lower()
+        if not is_within(name, APEX):
+            response.set_rcode(dns.rcode.REFUSED)
+            return response
+        response.flags |= dns.flags.AA
+        found = look_up(self.records(), name, dns.rdatatype.to_text(question.rdtype))
+        response.answer = [rrset(record) for record in found or []]
+        if not found:
+            response.authority = [rrset(Record(APEX, "SOA", SOA))]
+        if found is None:
+            response.set_rcode(dns.rcode.NXDOMAIN)
+        return response
+
+
+def resolve(name_server: str, name: str, kind: str = "A") -> set[str]:
+    """The values that a name server gives, those of a CNAME included."""
+    host, port = split(name_server)
+    response = dns.query.tcp(dns.message.make_query(name, kind), host, 10, port)
+    return {value.to_text() for values in response.answer for value in values}
+
+
+def split(address: str) -> tuple[str, int]:
+    host, _, port = address.partition(":")
+    return host, int(port)
+
+
+def free_dns_port() -> int:
+    """A port of 127.0.0.1 that is free for both TCP and UDP."""
+    while True:
+        with (
+            socket.create_server(("127.0.0.1", 0)) as tcp,
+            socket.socket(type=socket.SOCK_DGRAM) as udp,
+            suppress(OSError),
+        ):
+            udp.bind(tcp.getsockname())
+            return tcp.getsockname()[1]
