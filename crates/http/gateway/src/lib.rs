@@ -30,6 +30,7 @@ mod names;
 mod target;
 mod output;
 mod huffman;
+mod prefix_integer;
 mod response;
 mod http1;
 mod http2;

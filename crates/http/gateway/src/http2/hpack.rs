@@ -7,6 +7,8 @@ use std::collections::VecDeque;
 
 use http::StatusCode;
 
+use crate::prefix_integer::put_integer;
+
 /// Bytes of the dynamic table until the viewer wants fewer (RFC 9113 §6.5.2).
 const TABLE_BYTES: usize = 4_096;
 /// What an entry counts besides its name and value (RFC 7541 §4.1).
@@ -111,19 +113,6 @@ impl Encoder {
             self.bytes -= oldest.text.len() + ENTRY_OVERHEAD;
         }
     }
-}
-
-/// Writes an integer with a prefix of so many `bits`, after those of `pattern` (RFC 7541 §5.1).
-#[inline]
-pub(super) fn put_integer(out: &mut Vec<u8>, pattern: u8, bits: u32, value: usize) {
-    let full = (1 << bits) - 1;
-    out.push(pattern | value.min(full) as u8);
-    let Some(mut rest) = value.checked_sub(full) else { return };
-    while rest >= 0x80 {
-        out.push(rest as u8 | 0x80);
-        rest >>= 7;
-    }
-    out.push(rest as u8);
 }
 
 /// Writes a string without Huffman coding (RFC 7541 §5.2).

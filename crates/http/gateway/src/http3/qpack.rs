@@ -13,6 +13,7 @@ use http::{HeaderMap, StatusCode};
 
 use crate::http3::qpack::table::TABLE;
 use crate::huffman;
+use crate::prefix_integer::put_integer;
 
 /// A field section that is not one, or that refers to a dynamic table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -155,7 +156,7 @@ pub(crate) fn encode(out: &mut BytesMut, status: Option<StatusCode>, headers: &H
         match NAMED.iter().find(|(known, _)| known == name) {
             Some((_, first)) => put_named(out, *first, value.as_bytes()),
             None => {
-                put_number(out, 0b0010_0000, 3, name.as_str().len());
+                put_integer(out, 0b0010_0000, 3, name.as_str().len());
                 out.put_slice(name.as_str().as_bytes());
                 put_text(out, value.as_bytes());
             }
@@ -167,9 +168,9 @@ fn put_status(out: &mut BytesMut, status: StatusCode) {
     let is_status = |(name, value): &(&str, &str)| *name == ":status" && *value == status.as_str();
     // The most frequent ones stand first, from 24 on.
     match TABLE[24..72].iter().position(is_status) {
-        Some(place) => put_number(out, 0b1100_0000, 6, 24 + place),
+        Some(place) => put_integer(out, 0b1100_0000, 6, 24 + place),
         None => {
-            put_number(out, 0b0101_0000, 4, 24);
+            put_integer(out, 0b0101_0000, 4, 24);
             put_text(out, status.as_str().as_bytes());
         }
     }
@@ -179,32 +180,17 @@ fn put_status(out: &mut BytesMut, status: StatusCode) {
 fn put_named(out: &mut BytesMut, first: usize, value: &[u8]) {
     let named = TABLE[first..].iter().take_while(|(name, _)| *name == TABLE[first].0);
     match named.into_iter().position(|(_, known)| known.as_bytes() == value) {
-        Some(place) => put_number(out, 0b1100_0000, 6, first + place),
+        Some(place) => put_integer(out, 0b1100_0000, 6, first + place),
         None => {
-            put_number(out, 0b0101_0000, 4, first);
+            put_integer(out, 0b0101_0000, 4, first);
             put_text(out, value);
         }
     }
 }
 
 fn put_text(out: &mut BytesMut, text: &[u8]) {
-    put_number(out, 0, 7, text.len());
+    put_integer(out, 0, 7, text.len());
     out.put_slice(text);
-}
-
-/// Writes an integer with a prefix of so many bits, after the bits of `pattern`.
-fn put_number(out: &mut BytesMut, pattern: u8, prefix: u32, number: usize) {
-    let mask = usize::from(u8::MAX >> (8 - prefix));
-    if number < mask {
-        return out.put_u8(pattern | number as u8);
-    }
-    out.put_u8(pattern | mask as u8);
-    let mut rest = number - mask;
-    while rest >= 0x80 {
-        out.put_u8(rest as u8 | 0x80);
-        rest >>= 7;
-    }
-    out.put_u8(rest as u8);
 }
 
 /// A section in which all lines have their text, as a simple viewer writes it.
@@ -213,7 +199,7 @@ pub(crate) fn literal<N: AsRef<[u8]>, V: AsRef<[u8]>>(
 ) -> Bytes {
     let mut out = BytesMut::from(&[0, 0][..]);
     for (name, value) in lines {
-        put_number(&mut out, 0b0010_0000, 3, name.as_ref().len());
+        put_integer(&mut out, 0b0010_0000, 3, name.as_ref().len());
         out.put_slice(name.as_ref());
         put_text(&mut out, value.as_ref());
     }
