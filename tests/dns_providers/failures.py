@@ -320,7 +320,9 @@ def drain_waits_for_the_ttl_of_replaced_records(mesh: Mesh) -> None:
     operator.apply("--replace-records", code_of(operator.try_apply()))
     operator.wait_for_records(first, second)
     replaced_at = provider.writes()[0].request.at
-    operator.shoal("drain", second.name)
+    drained = operator.run("drain", second.name)
+    assert drained.returncode == 0, drained
+    assert f"until resolvers have forgotten {second.name}" in drained.stderr, drained
     # The mesh counts in whole seconds.
     assert time.monotonic() - replaced_at >= ttl - 1
 

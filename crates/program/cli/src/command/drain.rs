@@ -105,6 +105,9 @@ impl Drained {
         let ttl =
             if self.has_provider { records::wait_until_removed(name, globals).await? } else { 0 };
         let seconds = ttl.max(self.zone_ttl.saturating_sub(self.at.elapsed().as_secs()));
+        if seconds > 0 && !output::has_audience() {
+            output::note(format!("waiting {seconds} s, until resolvers have forgotten {name}"));
+        }
         for left in (1..=seconds).rev() {
             output::progress(format!("resolvers forget {name} within {left} s"));
             tokio::time::sleep(Duration::from_secs(1)).await;
