@@ -7,7 +7,8 @@
 //! response that takes much longer than usual counts as a failure here, though viewers get it.
 //!
 //! It stays open for a second at first, twice as long each time that the origin still fails, and at
-//! most ten seconds.
+//! most ten seconds. If no request comes for ten seconds more, the origin may long have recovered.
+//! Then the requests that come together with the next probe are not refused.
 
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ const FADING: f64 = 0.95;
 const OPEN_FIRST: Duration = Duration::from_secs(1);
 /// The longest time that it is open.
 const OPEN_MAX: Duration = Duration::from_secs(10);
+/// How long after a probe was due the failures are too old to refuse a request for them.
+const OUTDATED: Duration = Duration::from_secs(10);
 /// Requests that must work before it closes. Twice as many may be tried each time.
 const GOOD_MIN: u32 = 4;
 /// How often a response must take as long as usual before it counts as slow.
@@ -153,7 +156,8 @@ impl Breaker {
         if let State::Open { until, trip } = self.state
             && now >= until
         {
-            self.state = State::HalfOpen { trip, under_way: 0, good: 0 };
+            let good = u32::from(now.since(until) >= OUTDATED);
+            self.state = State::HalfOpen { trip, under_way: 0, good };
         }
         let is_probe = match &mut self.state {
             State::HalfOpen { under_way, .. } => {

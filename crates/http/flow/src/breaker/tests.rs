@@ -52,6 +52,20 @@ fn it_opens_soon_for_every_kind_of_fault() {
 }
 
 #[test]
+fn old_failures_refuse_no_request_beside_the_probe() {
+    let avoid = Admission::Avoid(Fault::Unreachable);
+    for (idle_millis, expect) in [(2_000, avoid), (60_000, Admission::Spare)] {
+        let mut stage = Stage::default();
+        stage.asks_until_open(1, Fault::Unreachable);
+        stage.millis += idle_millis;
+        let passes = [(); 2].map(|()| stage.breaker.send(stage.now()));
+        assert_eq!(stage.admission(), expect, "after {idle_millis} ms");
+        stage.breaker.failed(stage.now(), passes[0], Fault::Unreachable, 0);
+        assert_eq!(stage.admission(), avoid, "after {idle_millis} ms");
+    }
+}
+
+#[test]
 fn half_of_many_requests_are_enough_and_a_tenth_is_not() {
     for (one_in, opens) in [(2, true), (10, false)] {
         let mut stage = Stage::default();
