@@ -126,8 +126,7 @@ impl ports::Peers for End {
         to: &NodeName,
         message: LimitMessage,
     ) -> BoxFuture<'static, Option<Option<Grant>>> {
-        let wires =
-            self.wires.upgrade().filter(|_| matches!(message, LimitMessage::Comparison(..)));
+        let wires = self.wires.upgrade().filter(|_| !matches!(message, LimitMessage::Budget(..)));
         let world = wires.map(|wires| wires.worlds.lock().unwrap()[to].clone());
         async move { Some(serve::receive_limits(&world?, message)) }.boxed()
     }

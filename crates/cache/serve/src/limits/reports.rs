@@ -102,7 +102,8 @@ fn send_counted(world: &Arc<World>) {
 
 fn send_refused(world: &Arc<World>) {
     let (refused, mesh) = (mem::take(&mut *lock(&world.limiter.refused)), world.members.mesh());
-    for Member { name, .. } in edges(&mesh).filter(|edge| mesh.lives(&edge.name)) {
+    // An edge that this node takes for dead may still serve the client.
+    for Member { name, .. } in edges(&mesh) {
         let arrival = world.host.now().plus(delay(world, name));
         let all = refused.iter().map(|(key, until)| Refused {
             key: (key.site, key.client),

@@ -32,6 +32,22 @@ fn one_edge_is_exact_and_says_when_to_come_back() {
 }
 
 #[test]
+fn edge_that_the_owner_takes_for_dead_refuses_the_client_too() {
+    let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "s1 eu shield"]);
+    let rule = json!({ "rate_limit": { "requests": 2, "per": "1m" } });
+    lab.configure(|shop| shop.rules.edit(|it| it.push(serde_json::from_value(rule).unwrap())));
+    lab.origin.on("/a", Reply::new(FRESH, "a"));
+    lab.bury("e2");
+    assert_eq!(statuses(&lab, ["/a", "/a"]), [200, 200]);
+    // First the edge reports, then the owner refuses.
+    for _ in 0..2 {
+        lab.wait(1);
+        lab.run();
+    }
+    assert_eq!(lab.get("e2", "/a").status(), 429);
+}
+
+#[test]
 fn limit_counts_only_misses_or_only_some_statuses() {
     let limit = json!({ "requests": 2, "per": "1m", "only_misses": true });
     let lab = with_rules(json!([{ "rate_limit": limit }]));
