@@ -259,7 +259,7 @@ impl ports::Origins for Road {
         let fetch = origin.begin(fetch);
         let outage = origin.setting.scenario.outage_at(at).filter(|_| is_preferred);
         let (patience, timeout) = (to.connection_timeout(), to.response_timeout());
-        let presence = is_preferred.then(|| Presence::begin(&origin.setting));
+        let presence = is_preferred.then(|| Presence::begin(&origin.setting, node));
         async move {
             let (error, wait) = match outage {
                 None | Some(Kind::Cuts) => {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use model::Effect;
 
 use crate::checker::Case;
+use crate::checker::alive::has_waited_in_vain;
 use crate::content::Validator;
 use crate::history::{Fetch, Pause, Purge};
 use crate::scenario::{Level, Profile, VOTERS};
@@ -26,7 +27,7 @@ pub struct Situation {
 
 impl Situation {
     /// All situations.
-    pub const ALL: [Situation; 10] = [
+    pub const ALL: [Situation; 11] = [
         situation("head-of-other-version", Level::L0, Profile::Correlated, |case| {
             case.records.heads_of_other_versions > 0
         }),
@@ -36,6 +37,7 @@ impl Situation {
         situation("paused-during-fetch", Level::L0, Profile::Heavy, paused_during_fetch),
         situation("forgotten-process-l0", Level::L0, Profile::Recovery, forgotten_process),
         situation("forgotten-process-l1", Level::L1, Profile::Recovery, forgotten_process),
+        situation("share-in-use", Level::L0, Profile::Outages, share_in_use),
         situation("nodes-replaced", Level::L0, Profile::Moves, |case| case.records.moves >= 5),
         situation("nodes-retired", Level::L1, Profile::Replacements, |case| {
             case.records.voters.retired >= 6
@@ -78,6 +80,12 @@ fn date_after_missed_purge(case: &Case<'_>) -> bool {
                 .iter()
                 .any(|it| it.at < fetch.at && it.node == fetch.node && it.page == fetch.page)
     })
+}
+
+/// An edge refuses a request, since its share of the origin's limit stays in use.
+fn share_in_use(case: &Case<'_>) -> bool {
+    let mut answered = case.records.visits.iter().filter_map(|it| Some((it, it.answer.as_ref()?)));
+    answered.any(|(visit, answer)| has_waited_in_vain(case, visit, answer))
 }
 
 /// The first leader falls behind a fenced purge while a lease of the default length would last.

@@ -190,17 +190,17 @@ impl Stage {
         }
     }
 
-    /// Starts a process of `node` with the content of its disks.
+    /// Starts a process of `node` with the content of its disks. If two faults overlap, the other
+    /// one may have started a process already, which is killed.
     pub(crate) async fn start(&self, node: usize) {
+        self.kill(node);
         let owner = Owner(self.owners.fetch_add(1, Ordering::Relaxed));
         let (setting, network) = (self.setting.clone(), self.network.clone());
         let mut station = Station { setting, network, node, owner, replica: Arc::default() };
         let under = match &self.fakes {
-            Some(fakes) => fakes.open(&station),
+            Some(fakes) => fakes.open(&station, &self.disks[node]),
             None => self.open(&mut station).await,
         };
-        let recovered = self.disks[node].shelf.recover(&station.replica);
-        debug_assert!(recovered.is_ok(), "a disk holds what this build wrote: {recovered:?}");
         if let Some(before) = self.disks[node].last_state().take() {
             let state = station.replica.state().clone();
             let start = Sample { at: self.setting.now(), node, state };
@@ -217,6 +217,7 @@ impl Stage {
         if self.mutant == Some(Mutant::Amnesia) {
             *disks.relapse() = Some(disks.raft().copy());
         }
+        disks.read_shelf(&station.replica);
         let gossip = gossip::start(station);
         let neighbours = Arc::new(Neighbours::new(gossip.clone(), station.replica.clone()));
         Under {

@@ -144,6 +144,10 @@ async fn visit(stage: Arc<Stage>, process: Process, number: usize, wish: Wish) {
     stage
         .setting
         .note(format_args!("visit {number}: {name} says {status}, {version:?} of {wish:?}"));
+    if response.status.is_server_error() {
+        let reason = response.headers.unpacked().get("cache-status");
+        stage.setting.note(format_args!("visit {number}: Cache-Status is {reason:?}"));
+    }
     write(&stage, number, |visit| {
         let last_piece = None;
         visit.answer = Some(Answer { at, applied, footing, status, version, ending, last_piece });

@@ -1,15 +1,19 @@
 //! Alive: a viewer at a running edge gets a response, whichever other nodes fail.
 //!
 //! Its status is that of the origin, and an error is only allowed if the origin failed for that
-//! page during the request, and has no substitute. Every response must also end, successfully or
-//! not.
+//! page during the request and has no substitute, or if the edge has used its whole share of the
+//! origin's limit for as long as a request waits. Every response must also end, successfully or not.
 
 use std::time::Duration;
 
+use flow::share::{Claim, Needs, divide};
+use model::limits::origins::ORIGIN_QUEUE;
+use model::{Member, Tier};
+
 use super::{Case, Promise, Violation};
-use crate::history::{FetchEnd, Visit};
+use crate::history::{Answer, FetchEnd, Visit};
 use crate::scenario::Profile;
-use crate::scenario::outages::{COVERED, Outage};
+use crate::scenario::outages::{COVERED, Outage, requests_max};
 
 /// How long an error of the origin may take to reach an edge.
 const NEWS: Duration = Duration::from_secs(2);
@@ -32,6 +36,7 @@ fn failing(case: &Case<'_>, visit: &Visit) -> Option<Violation> {
         Some(answer) if !is_covered(case, visit.page) && has_failed(case, visit, answer.at) => {
             return None;
         }
+        Some(answer) if has_waited_in_vain(case, visit, answer) => return None,
         // Nodes that have just joined have no share of the origin, and may reach no shield.
         Some(answer) if case.scenario.profile == Profile::Moves && answer.status == 503 => {
             return None;
@@ -51,6 +56,32 @@ fn failing(case: &Case<'_>, visit: &Visit) -> Option<Violation> {
 pub(super) fn is_covered(case: &Case<'_>, page: usize) -> bool {
     let page = &case.scenario.site.pages[page];
     case.scenario.has_limit() && page.attributes.distribution.as_str() == COVERED
+}
+
+/// Whether the request got no turn at an origin without a substitute, since the edge's share of the
+/// limit was in use until the timeout of the queue.
+pub(crate) fn has_waited_in_vain(case: &Case<'_>, visit: &Visit, answer: &Answer) -> bool {
+    let is_limited = case.scenario.has_limit() && !is_covered(case, visit.page);
+    // The edge's clock may be fast.
+    let wait = ORIGIN_QUEUE.div_f64(case.scenario.rates[visit.node].max(1.0));
+    let period = answer.at.saturating_sub(wait)..answer.at;
+    is_limited
+        && answer.status == 503
+        && case.records.crowd.fewest_of(visit.node, &period) >= share_of(case, visit.node).max(1)
+}
+
+fn share_of(case: &Case<'_>, node: usize) -> usize {
+    let claim = |member: &Member| Claim {
+        capacity: member.capacity,
+        needs: if member.tiers.contains(Tier::Shield) { Needs::Shields } else { Needs::Passes },
+    };
+    // Rounding depends on the order, which is that of the roster.
+    let mut members = Vec::from_iter(&case.scenario.members);
+    members.sort_by_key(|member| &member.name);
+    let claims = Vec::from_iter(members.iter().copied().map(claim));
+    let shares = divide(requests_max(members.len()), &claims);
+    let seat = members.iter().position(|member| member.name == *case.name(node));
+    seat.map_or(0, |seat| shares[seat] as usize)
 }
 
 fn has_failed(case: &Case<'_>, visit: &Visit, until: Duration) -> bool {

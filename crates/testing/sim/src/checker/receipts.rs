@@ -7,12 +7,17 @@
 //! caller wanted. A forced recovery may lose acknowledged commands. After that, replicas are
 //! compared with the log with which the new epoch began.
 
+use std::time::Duration;
+
 use model::{Effect, LogPosition};
 
 use super::{Case, Promise, Violation};
-use crate::history::{Acknowledged, Fork, Purge, Sample};
+use crate::history::{Acknowledged, Fork, Purge, Records, Sample};
 use crate::scenario::Profile;
 use crate::sites::{BULK, LARGEST};
+
+/// How long an entry may take to reach every node. Orders for certificates go on until a run ends.
+const IN_TRANSIT: Duration = Duration::from_secs(2);
 
 /// Finds commands that were lost or took effect twice.
 pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
@@ -92,11 +97,15 @@ fn forked(case: &Case<'_>, fork: &Fork) -> Violation {
 
 /// Finds a node without the whole log, although there have been no faults for a while.
 fn behind(case: &Case<'_>, sample: &Sample) -> Option<Violation> {
-    let end = case.records.log.last_key_value().map_or(LogPosition::ZERO, |(last, _)| *last);
+    let Records { log, committed, .. } = case.records;
+    let is_due =
+        |it: &LogPosition| committed.get(it).is_none_or(|at| *at + IN_TRANSIT <= sample.at);
+    let end = log.keys().copied().next_back().unwrap_or(LogPosition::ZERO);
+    let due = log.keys().copied().rfind(is_due).unwrap_or(LogPosition::ZERO);
     let applied = sample.state.applied();
     let name = case.name(sample.node);
     let how = format!("{name} stopped at entry {applied} of {end}, with everything healed");
-    (applied != end).then(|| violation(sample, how))
+    (!(due..=end).contains(&applied)).then(|| violation(sample, how))
 }
 
 /// Finds a purge that did not reach the wanted level, although there were no faults.

@@ -1,19 +1,24 @@
 //! Counts the requests that are in progress at the preferred origin.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use ports::OriginAnswer;
 
 use crate::setting::Setting;
 
 /// A request in progress: from its arrival until its response has ended, or its process.
-pub(super) struct Presence(Arc<Setting>);
+pub(super) struct Presence {
+    setting: Arc<Setting>,
+    node: usize,
+    began: Duration,
+}
 
 impl Presence {
-    pub(super) fn begin(setting: &Arc<Setting>) -> Presence {
-        let now = setting.now();
-        setting.history.write().crowd.enter(now);
-        Presence(setting.clone())
+    pub(super) fn begin(setting: &Arc<Setting>, node: usize) -> Presence {
+        let began = setting.now();
+        setting.history.write().crowd.enter(began);
+        Presence { setting: setting.clone(), node, began }
     }
 
     /// The same response, until whose last byte the request is in progress.
@@ -24,6 +29,7 @@ impl Presence {
 
 impl Drop for Presence {
     fn drop(&mut self) {
-        self.0.history.write().crowd.leave();
+        let time = self.began..self.setting.now();
+        self.setting.history.write().crowd.leave(self.node, time);
     }
 }

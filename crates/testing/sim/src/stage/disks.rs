@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use consensus::MemoryDisk;
 use control::State;
+use follow::Replica;
 use lab::MemoryStore;
 
 use crate::disk::Disk;
@@ -45,6 +46,11 @@ impl Disks {
             are_new: AtomicBool::new(false),
             is_instance_used: AtomicBool::new(false),
         }
+    }
+
+    /// Applies what the shelf holds to the `replica` of a new process, before that starts its gossip.
+    pub(super) fn read_shelf(&self, replica: &Replica) {
+        self.shelf.recover(replica).expect("a disk holds what this build wrote");
     }
 
     /// Deletes everything.

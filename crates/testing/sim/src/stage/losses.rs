@@ -59,7 +59,7 @@ impl Stage {
         let machine = Arc::new(Witnessed { applied: Applied(replica.clone()), witness });
         let disk = disks.raft().clone();
         let remains = Remains::open_in_memory(&disk, machine).await.expect(OWN);
-        disks.shelf.recover(&replica).expect(OWN);
+        disks.read_shelf(&replica);
         let me = self.setting.scenario.members[survivor].instance;
         let others = remains.voters().iter().filter(|voter| **voter != me);
         let lost: Vec<Instance> = others.copied().collect();

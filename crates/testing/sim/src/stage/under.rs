@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use model::LogPosition;
 
+use super::disks::Disks;
 use crate::dice::Dice;
 use crate::executor::Owner;
 use crate::fake_gossip::FakeGossip;
@@ -47,12 +48,13 @@ impl Fakes {
         Fakes { raft, gossip }
     }
 
-    /// Returns the group and gossip of a new process.
-    pub(super) fn open(&self, station: &Station) -> Under {
+    /// Returns the group and gossip of a new process, whose replica gets what `disks` hold.
+    pub(super) fn open(&self, station: &Station, disks: &Disks) -> Under {
         let Station { node, owner, replica, .. } = station;
         let group = Arc::new(FakeGroup { raft: self.raft.clone(), node: *node });
-        let neighbours = self.gossip.join(*node, *owner, (group.clone(), replica.clone()));
         self.raft.open(*node, *owner, replica);
+        disks.read_shelf(replica);
+        let neighbours = self.gossip.join(*node, *owner, (group.clone(), replica.clone()));
         Under { group, real: None, placing: neighbours.clone(), following: neighbours }
     }
 
