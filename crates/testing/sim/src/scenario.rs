@@ -125,6 +125,9 @@ pub(crate) enum Shelves {
 pub(crate) const REGIONS: [&str; 3] = ["eu", "us", "ap"];
 /// The number of voters.
 pub(crate) const VOTERS: usize = 3;
+/// The variant header counts as a credential. One fetch is promised to such requests only if the
+/// origin answers within this timeout.
+pub(crate) const COLLAPSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Scenario {
     /// Generates a random scenario for `profile`.

@@ -82,7 +82,7 @@ fn date_after_missed_purge(case: &Case<'_>) -> bool {
     })
 }
 
-/// An edge refuses a request, since its share of the origin's limit stays in use.
+/// A request is refused, since a node's share of the origin's limit stays in use.
 fn share_in_use(case: &Case<'_>) -> bool {
     let mut answered = case.records.visits.iter().filter_map(|it| Some((it, it.answer.as_ref()?)));
     answered.any(|(visit, answer)| has_waited_in_vain(case, visit, answer))

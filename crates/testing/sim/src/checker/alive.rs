@@ -1,8 +1,9 @@
 //! Alive: a viewer at a running edge gets a response, whichever other nodes fail.
 //!
 //! Its status is that of the origin, and an error is only allowed if the origin failed for that
-//! page during the request and has no substitute, or if the edge has used its whole share of the
-//! origin's limit for as long as a request waits. Every response must also end, successfully or not.
+//! page during the request and has no substitute, or if the edge or a shield has used its whole share
+//! of the origin's limit for as long as a request waits. Every response must also end, successfully
+//! or not.
 
 use std::time::Duration;
 
@@ -58,16 +59,21 @@ pub(super) fn is_covered(case: &Case<'_>, page: usize) -> bool {
     case.scenario.has_limit() && page.attributes.distribution.as_str() == COVERED
 }
 
-/// Whether the request got no turn at an origin without a substitute, since the edge's share of the
-/// limit was in use until the timeout of the queue.
+/// Whether the request may have got no turn at an origin without a substitute, since the share of
+/// its edge or of a shield was in use until the timeout of the queue.
 pub(crate) fn has_waited_in_vain(case: &Case<'_>, visit: &Visit, answer: &Answer) -> bool {
+    let has_timed_out = |node: usize| {
+        // The node's clock may be fast.
+        let wait = ORIGIN_QUEUE.div_f64(case.scenario.rates[node].max(1.0));
+        let in_use = case.records.crowd.periods_with(node, share_of(case, node));
+        in_use
+            .iter()
+            .any(|it| it.start + wait <= it.end.min(answer.at) && visit.at <= it.end + NEWS)
+    };
+    let members = &case.scenario.members;
+    let shields = (0..members.len()).filter(|it| members[*it].tiers.contains(Tier::Shield));
     let is_limited = case.scenario.has_limit() && !is_covered(case, visit.page);
-    // The edge's clock may be fast.
-    let wait = ORIGIN_QUEUE.div_f64(case.scenario.rates[visit.node].max(1.0));
-    let period = answer.at.saturating_sub(wait)..answer.at;
-    is_limited
-        && answer.status == 503
-        && case.records.crowd.fewest_of(visit.node, &period) >= share_of(case, visit.node).max(1)
+    is_limited && answer.status == 503 && shields.chain([visit.node]).any(has_timed_out)
 }
 
 fn share_of(case: &Case<'_>, node: usize) -> usize {

@@ -7,12 +7,13 @@
 //! response for one more recheck: unlisted ones, which purges cannot wait for, and those without a
 //! lease whose origin took longer than a recheck to answer. Complete bodies leave the node at once,
 //! so only streamed ones are checked, by the time of their last piece. A response that may not be
-//! stored is never stopped (R28).
+//! stored is never stopped (R28), nor that of a request which is passed after its collapse timeout.
 
 use super::bounds::SLOWEST;
 use super::{Case, Promise, Violation, no_old};
-use crate::content::Keeping;
+use crate::content::{Keeping, Variance};
 use crate::history::{Answer, Fetch, Footing, Visit};
+use crate::scenario::COLLAPSE_TIMEOUT;
 
 /// Finds bytes that were sent too late.
 pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
@@ -23,7 +24,7 @@ pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
         let Some(answer) = visit.answer.as_ref().filter(|_| !is_private) else { continue };
         let (Some(last), Some((at, _))) = (answer.last_piece, purge.fenced()) else { continue };
         let knew = case.has_applied(answer.applied, purge);
-        if last <= at || answer.at > at || knew {
+        if last <= at || answer.at > at || knew || was_passed(case, visit, answer) {
             continue;
         }
         if last <= answer.at + one_more && may_go_on(case, visit, answer) {
@@ -37,6 +38,14 @@ pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
         broken.push(Violation { promise: Promise::Stops, at: last, how });
     }
     broken
+}
+
+/// Whether the request has the variant header, which counts as a credential, and has waited for
+/// another's fetch for as long as such a request does.
+fn was_passed(case: &Case<'_>, visit: &Visit, answer: &Answer) -> bool {
+    let timeout = COLLAPSE_TIMEOUT.div_f64(case.scenario.rates[visit.node]);
+    let has_header = case.scenario.site.pages[visit.page].variance == Variance::ByField;
+    has_header && visit.at + timeout <= answer.at
 }
 
 /// Whether the node may continue the response for one more recheck. Without a lease it may if the

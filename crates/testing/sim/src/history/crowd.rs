@@ -1,5 +1,6 @@
 //! The requests that are in progress at the origin.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -28,12 +29,25 @@ impl Crowd {
         self.ended.push((node, time));
     }
 
-    /// The fewest requests that `node` had in progress at any moment of `period`.
-    pub(crate) fn fewest_of(&self, node: usize, period: &Range<Duration>) -> usize {
-        let times = || self.ended.iter().filter(|it| it.0 == node).map(|it| &it.1);
-        let count_at = |moment| times().filter(|it| it.contains(&moment)).count();
-        let ends = times().map(|it| it.end).filter(|end| period.contains(end));
-        ends.map(count_at).fold(count_at(period.start), Ord::min)
+    /// The periods throughout which `node` had at least `count` requests in progress.
+    pub(crate) fn periods_with(&self, node: usize, count: usize) -> Vec<Range<Duration>> {
+        let mut changes = BTreeMap::<Duration, isize>::new();
+        for (_, time) in self.ended.iter().filter(|it| it.0 == node) {
+            *changes.entry(time.start).or_default() += 1;
+            *changes.entry(time.end).or_default() -= 1;
+        }
+        let mut periods = Vec::new();
+        let mut in_progress = 0_usize;
+        let mut since = None;
+        for (at, change) in changes {
+            in_progress = in_progress.saturating_add_signed(change);
+            if in_progress >= count {
+                since.get_or_insert(at);
+            } else {
+                periods.extend(since.take().map(|since| since..at));
+            }
+        }
+        periods
     }
 }
 
@@ -42,15 +56,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_gap_between_requests_of_the_node_lowers_the_fewest() {
+    fn only_a_gap_between_requests_of_the_node_ends_a_period() {
         let time = |from, to| Duration::from_secs(from)..Duration::from_secs(to);
         let mut crowd = Crowd::default();
-        for (node, time) in [(0, time(0, 2)), (0, time(2, 5)), (1, time(0, 9)), (0, time(6, 9))] {
-            crowd.enter(time.start);
-            crowd.leave(node, time);
+        let requests = [(0, 0, 2), (0, 2, 5), (1, 0, 9), (0, 6, 9), (0, 7, 8)];
+        for (node, from, to) in requests {
+            crowd.enter(time(from, to).start);
+            crowd.leave(node, time(from, to));
         }
-        assert_eq!(crowd.fewest_of(0, &time(1, 5)), 1);
-        assert_eq!(crowd.fewest_of(0, &time(1, 7)), 0);
-        assert_eq!(crowd.fewest_of(1, &time(1, 7)), 1);
+        assert_eq!(crowd.periods_with(0, 1), [time(0, 5), time(6, 9)]);
+        assert_eq!(crowd.periods_with(0, 2), [time(7, 8)]);
     }
 }

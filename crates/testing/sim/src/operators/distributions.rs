@@ -3,8 +3,8 @@
 use model::{CacheBehavior, Distribution, DistributionName, Host, Logging, Origin, OriginGroup};
 
 use crate::origin::staged;
-use crate::scenario::Scenario;
 use crate::scenario::outages::{BACKUP, COVERED, TIMEOUT_SECONDS, requests_max};
+use crate::scenario::{COLLAPSE_TIMEOUT, Scenario};
 
 pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
     let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
@@ -15,9 +15,8 @@ pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distrib
         site.origins[0].requests_max = limit;
         site.origins[0].response_timeout_seconds = TIMEOUT_SECONDS;
         let mut site = if is_covered { covered(site) } else { site };
-        // The variant header counts as a credential. One fetch is promised to such requests only if
-        // the origin answers within this timeout.
-        site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
+        let timeout_ms = COLLAPSE_TIMEOUT.as_millis() as u32;
+        site.default_cache_behavior.cache_policy.collapse_timeout_ms = timeout_ms;
         site
     });
     let has_rollouts = scenario.profile == crate::Profile::Rollouts;
