@@ -111,7 +111,9 @@ class Browser:
         self.driver.execute_cdp_cmd("Input.insertText", {"text": text})
 
     def value(self, name):
-        return self.until(name, lambda: self.js(FIND, name)).get_attribute("value")
+        values = []
+        self.act(name, lambda it: values.append(it.get_attribute("value")))
+        return values[-1]
 
     def keys(self, *keys):
         ActionChains(self.driver).send_keys(*keys).perform()
