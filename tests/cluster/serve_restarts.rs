@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use local::Origin;
+use tokio::process::Command;
 
+use crate::clients::with_all;
 use crate::cluster::program::shoal;
 use crate::cluster::serve_process::{ServeProcess, free_address};
 use crate::cluster::stage::{get, get_from, turn};
@@ -92,22 +94,28 @@ async fn only_a_changed_origin_flag_changes_the_site() -> Result<()> {
     node.stop().await
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn first_start_is_ready_only_once_the_site_answers() -> Result<()> {
-    let _turn = turn().await?;
-    let home = tempfile::tempdir()?;
-    let origin = Origin::start().await?;
-    let mut node = ServeProcess::new(&home.path().join("node"))?;
-    let flags = format!("--origin=http://{} {}", origin.address, node.ports());
-    let admin = node.admin;
-    let http = node.http;
-    let first_response = async {
-        while !get_from(admin, "localhost", "/readyz").await.is_ok_and(|it| it.status == 200) {
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
-        get(http, "/").await
-    };
-    let (_, response) = tokio::try_join!(node.start(&flags), first_response)?;
-    ensure!(response.status == 200, "{}", response.status);
-    Ok(())
+#[test]
+fn first_start_is_ready_only_once_the_site_answers() {
+    with_all(&["curl"], async || {
+        let _turn = turn().await?;
+        let home = tempfile::tempdir()?;
+        let origin = Origin::start().await?;
+        let mut node = ServeProcess::new(&home.path().join("node"))?;
+        let flags = format!("--origin=http://{} {}", origin.address, node.ports());
+        let admin = node.admin;
+        let http = node.http;
+        let mut curl = Command::new("curl");
+        curl.args(["-sSfk", "--noproxy", "*", "https://localhost/"]);
+        curl.args(["--connect-to", &format!("::{}", node.https)]);
+        let first_responses = async {
+            while !get_from(admin, "localhost", "/readyz").await.is_ok_and(|it| it.status == 200) {
+                tokio::time::sleep(Duration::from_millis(2)).await;
+            }
+            anyhow::Ok((get(http, "/").await?, curl.output().await?))
+        };
+        let (_, (plain, secure)) = tokio::try_join!(node.start(&flags), first_responses)?;
+        ensure!(plain.status == 200, "{}", plain.status);
+        ensure!(secure.status.success(), "{secure:?}");
+        Ok(())
+    });
 }

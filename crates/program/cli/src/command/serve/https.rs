@@ -34,6 +34,15 @@ impl Https {
         Record::update(&self.data_dir, |record| record.is_certified = true)
     }
 
+    /// Certifies before a site without a domain is written, because that site makes the node ready.
+    /// An error is left to the [`certify`](Self::certify) that follows the site.
+    pub(super) async fn certify_before_site(&self, admin: &Admin) {
+        let record = Record::read(&self.data_dir);
+        if record.is_ok_and(|it| it.is_origin_pending && it.application.domains.is_empty()) {
+            drop(self.certify(admin).await);
+        }
+    }
+
     async fn import(&self, admin: &Admin) -> anyhow::Result<()> {
         let Certificates { certificates } = admin.get("/v1/certificates", DEADLINE).await?;
         if certificates.iter().any(|one| one.name == NAME) {

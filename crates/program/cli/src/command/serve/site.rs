@@ -125,6 +125,9 @@ impl Guide {
             }
             backup.write(&self.client, &self.data_dir).await?;
         }
+        if let Some(https) = &self.https {
+            https.certify_before_site(&self.client).await;
+        }
         let site = self.write().await.unwrap_or_else(|error| {
             output::error(&error.context("the site is not written; the next start tries again"));
             None
