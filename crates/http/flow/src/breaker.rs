@@ -8,7 +8,7 @@
 //!
 //! It stays open for a second at first, twice as long each time that the origin still fails, and at
 //! most ten seconds. If no request comes for ten seconds more, the origin may long have recovered.
-//! Then the requests that come together with the next probe are not refused.
+//! Then no request is refused until the next probe has failed, as if one had worked already.
 
 use std::time::Duration;
 
