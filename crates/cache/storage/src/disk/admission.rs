@@ -5,13 +5,20 @@
 //! So the disk watches three groups of keys: those that were requested once, twice, and those that
 //! it has evicted. A group is admitted while its keys return more often than the evicted ones.
 //! A repeat right after the first request is no return: memory serves it, and it says nothing of later ones.
+//!
+//! The slices of a file come and return together, so a group of them has only a few files, and its
+//! rate is uncertain. While most misses are slices, the groups and the credit are larger, a first
+//! request needs a wider margin, and a second one is always admitted.
 
 use std::collections::{HashSet, VecDeque};
+
+use model::limits::SLICE_BYTES;
 
 use crate::disk::history::History;
 
 /// How much more often than evicted keys a group must return, since writing has its cost too.
 const MARGIN: f32 = 2.0;
+const SLICES_MARGIN: f32 = 3.0;
 /// A group has the last of its keys: as many as would fill the disk, divided by this.
 const GROUP_SHARE: usize = 8;
 const GROUP_KEYS_MIN: usize = 128;
@@ -21,8 +28,7 @@ const GROUP_KEYS_MAX: usize = 1024;
 const REPEAT_SHARE: usize = 16;
 /// Watched keys that may be admitted at their first request, for each one that has returned. So a
 /// crawl stops being written soon, even if no viewer asks for what it evicts.
-const CREDIT_PER_RETURN: u32 = 16;
-const CREDIT_MAX: u32 = 128;
+const CREDIT_PER_RETURN: usize = 16;
 /// The history has at least this many keys for each object, since most of those are in it too.
 const HISTORY_FACTOR: usize = 2;
 /// The most objects that a disk is expected to hold before it does; it bounds the history's memory.
@@ -35,7 +41,9 @@ pub(super) struct Admission {
     requested_once: Group,
     requested_twice: Group,
     evicted: Group,
-    credit: u32,
+    credit: usize,
+    credit_max: usize,
+    has_mostly_slices: bool,
     /// One key in two to the power of this is watched.
     sampling_bits: u32,
     group_keys: usize,
@@ -59,10 +67,11 @@ impl Admission {
     pub(super) fn admits(&mut self, print: u64, bytes: u64, requests: usize) -> bool {
         self.note_return(print);
         let count = self.history.update(print, |count| count + requests) + requests;
-        let beats_evicted = |group: &Group| group.rate() >= MARGIN * self.evicted.rate();
+        let margin = if self.has_mostly_slices { SLICES_MARGIN } else { MARGIN };
+        let beats_evicted = |group: &Group| group.rate() >= margin * self.evicted.rate();
         let admits_first = self.credit > 0 && beats_evicted(&self.requested_once);
-        let is_admitted =
-            admits_first || count > 2 || count == 2 && beats_evicted(&self.requested_twice);
+        let admits_second = self.has_mostly_slices || beats_evicted(&self.requested_twice);
+        let is_admitted = admits_first || count > 2 || count == 2 && admits_second;
         if self.is_watched(print) {
             self.misses += 1;
             self.missed_bytes += bytes;
@@ -80,7 +89,7 @@ impl Admission {
     pub(super) fn note_return(&mut self, print: u64) {
         if self.is_watched(print) {
             if self.requested_once.note_return(print) {
-                self.credit = CREDIT_MAX.min(self.credit + CREDIT_PER_RETURN);
+                self.credit = (self.credit + CREDIT_PER_RETURN).min(self.credit_max);
             }
             self.requested_twice.note_return(print);
             self.evicted.note_return(print);
@@ -112,7 +121,11 @@ impl Admission {
         let expected = (capacity * self.misses as u64).checked_div(self.missed_bytes).unwrap_or(0);
         let objects = objects().max(expected.min(EXPECTED_OBJECTS_MAX) as usize);
         self.history.resize(HISTORY_FACTOR * objects);
-        let keys = (expected as usize / GROUP_SHARE).max(GROUP_KEYS_MIN);
+        self.has_mostly_slices = self.missed_bytes > self.misses as u64 * SLICE_BYTES / 2;
+        let keys_min = if self.has_mostly_slices { GROUP_KEYS_MAX } else { GROUP_KEYS_MIN };
+        // As large as the smallest group, but for slices no more than half of the disk.
+        self.credit_max = (expected as usize / 2).clamp(GROUP_KEYS_MIN, keys_min);
+        let keys = (expected as usize / GROUP_SHARE).max(keys_min);
         self.sampling_bits = keys.div_ceil(GROUP_KEYS_MAX).next_power_of_two().ilog2();
         self.group_keys = keys >> self.sampling_bits;
         self.misses /= 2;
@@ -165,6 +178,7 @@ mod tests {
     use super::*;
 
     const OBJECTS: u64 = 4_000;
+    const SLICES: u64 = 1_000;
 
     fn print(number: u64) -> u64 {
         CacheKey::of(&[&number.to_le_bytes()]).ring_point()
@@ -192,7 +206,7 @@ mod tests {
     fn first_request_is_admitted_while_such_keys_return_and_not_during_a_crawl() {
         let admission = &mut Admission::default();
         assert_eq!(admitted(admission, (0..2_000).map(|number| number / 2)), 1_999);
-        assert!(admitted(admission, OBJECTS..3 * OBJECTS) <= CREDIT_MAX as usize + 5);
+        assert!(admitted(admission, OBJECTS..3 * OBJECTS) <= GROUP_KEYS_MIN + 5);
     }
 
     #[test]
@@ -220,6 +234,33 @@ mod tests {
             }
         }
         assert!(firsts >= 3_800, "{firsts}");
+    }
+
+    /// The same for slices, of which the disk could hold `SLICES`.
+    fn admitted_slices(admission: &mut Admission, numbers: impl Iterator<Item = u64>) -> usize {
+        let admits = |number: &u64| {
+            admission.age(SLICES * SLICE_BYTES, || SLICES as usize);
+            admission.admits(print(*number), SLICE_BYTES, 1)
+        };
+        numbers.filter(admits).count()
+    }
+
+    #[test]
+    fn files_that_return_get_a_dozen_new_ones_admitted_and_no_whole_crawl() {
+        let admission = &mut Admission::default();
+        admitted_slices(admission, (0..640).chain(0..64));
+        let crawled = admitted_slices(admission, SLICES..10 * SLICES);
+        assert!((12 * 32..=SLICES as usize / 2 + 5).contains(&crawled), "{crawled}");
+    }
+
+    #[test]
+    fn second_request_for_a_slice_is_admitted_while_evicted_keys_return() {
+        let admission = &mut Admission::default();
+        for number in 0..1_000 {
+            admission.note_eviction(print(number));
+            admitted_slices(admission, [number, SLICES + number].into_iter());
+        }
+        assert_eq!([9_000; 2].map(|it| admitted_slices(admission, it..it + 1)), [0, 1]);
     }
 
     #[test]
