@@ -7,8 +7,8 @@
 //! A repeat right after the first request is no return: memory serves it, and it says nothing of later ones.
 //!
 //! The slices of a file come and return together, so a group of them has only a few files, and its
-//! rate is uncertain. While most misses are slices, the groups and the credit are larger, a first
-//! request needs a wider margin, and a second one is always admitted.
+//! rate is uncertain. While most misses are slices, a group may cover the whole disk and the credit
+//! half of it, a first request needs a wider margin, and a second one is always admitted.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -122,9 +122,9 @@ impl Admission {
         let objects = objects().max(expected.min(EXPECTED_OBJECTS_MAX) as usize);
         self.history.resize(HISTORY_FACTOR * objects);
         self.has_mostly_slices = self.missed_bytes > self.misses as u64 * SLICE_BYTES / 2;
-        let keys_min = if self.has_mostly_slices { GROUP_KEYS_MAX } else { GROUP_KEYS_MIN };
-        // As large as the smallest group, but for slices no more than half of the disk.
-        self.credit_max = (expected as usize / 2).clamp(GROUP_KEYS_MIN, keys_min);
+        let slices = if self.has_mostly_slices { expected as usize } else { 0 };
+        let keys_min = slices.clamp(GROUP_KEYS_MIN, GROUP_KEYS_MAX);
+        self.credit_max = (slices / 2).clamp(GROUP_KEYS_MIN, GROUP_KEYS_MAX);
         let keys = (expected as usize / GROUP_SHARE).max(keys_min);
         self.sampling_bits = keys.div_ceil(GROUP_KEYS_MAX).next_power_of_two().ilog2();
         self.group_keys = keys >> self.sampling_bits;
