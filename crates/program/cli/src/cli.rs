@@ -2,6 +2,7 @@
 
 mod case;
 mod help;
+mod runtime;
 mod sites;
 
 use std::process::ExitCode;
@@ -114,8 +115,7 @@ pub fn main(long_version: &'static str) -> ExitCode {
     // In huge pages, a small node takes nearly twice the memory, and is no faster. Old kernels
     // cannot do without them.
     _ = rustix::thread::disable_transparent_huge_pages(true);
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let outcome = match runtime {
+    let outcome = match runtime::build() {
         Ok(runtime) => {
             let outcome = runtime.block_on(async {
                 match domains.resolve(&globals.admin).await?.then(|| parse(long_version, &domains))

@@ -14,7 +14,6 @@ use anyhow::Context;
 use follow::Follow;
 use manage::view::AuditEvent;
 use model::LogPosition;
-use tokio::task::block_in_place;
 
 use crate::data::directory;
 
@@ -39,12 +38,13 @@ impl AuditFile {
         Ok(AuditFile { path: path.into(), data_dir: data_dir.into(), position, denials: 0 })
     }
 
-    /// Writes new events for as long as the node runs. After an error it tries again.
+    /// Writes new events for as long as the node runs. After an error it tries again. It blocks on
+    /// the disk, so it is for [`offload::run`].
     pub(crate) async fn run(mut self, node: Arc<Follow>) {
         let mut is_failing = false;
         loop {
             tokio::time::sleep(INTERVAL).await;
-            let error = block_in_place(|| self.write_new(&node)).err();
+            let error = self.write_new(&node).err();
             if let Some(error) = error.as_ref().filter(|_| !is_failing) {
                 tracing::error!(error = format!("{error:#}"), "cannot write the audit trail");
             }
