@@ -11,7 +11,18 @@ use tokio::runtime::{Builder, Runtime};
 const THREAD_IDLE_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub(super) fn build() -> io::Result<Runtime> {
-    Builder::new_multi_thread().thread_keep_alive(THREAD_IDLE_TIMEOUT).enable_all().build()
+    let runtime =
+        Builder::new_multi_thread().thread_keep_alive(THREAD_IDLE_TIMEOUT).enable_all().build()?;
+    runtime.spawn_blocking(keep_one_thread);
+    Ok(runtime)
+}
+
+/// If the system refuses a new thread, as at `TasksMax`, tokio queues blocking work for a thread
+/// that it has, and panics if it has none. So this task always holds one. It queues itself again
+/// instead of looping, so that this thread can take other work.
+fn keep_one_thread() {
+    std::thread::sleep(THREAD_IDLE_TIMEOUT / 2);
+    tokio::task::spawn_blocking(keep_one_thread);
 }
 
 #[cfg(test)]
@@ -19,6 +30,8 @@ mod tests {
     use std::cell::Cell;
     use std::sync::{Arc, Barrier};
     use std::time::Instant;
+
+    use seccompiler::{BpfProgram, SeccompAction, SeccompFilter};
 
     use super::*;
 
@@ -43,5 +56,22 @@ mod tests {
             runtime.spawn_blocking(|| ());
             std::thread::sleep(Duration::from_millis(20));
         }
+    }
+
+    #[test]
+    fn blocking_work_is_done_while_the_system_refuses_threads() {
+        let runtime = build().unwrap();
+        std::thread::sleep(THREAD_IDLE_TIMEOUT * 3);
+        let calls = [libc::SYS_clone, libc::SYS_clone3].map(|call| (call, Vec::new()));
+        let refuse = SeccompAction::Errno(libc::EAGAIN as u32);
+        let arch = std::env::consts::ARCH.try_into().unwrap();
+        let filter = SeccompFilter::new(calls.into(), SeccompAction::Allow, refuse, arch).unwrap();
+        let refused = std::thread::spawn(move || {
+            seccompiler::apply_filter(&BpfProgram::try_from(filter).unwrap()).unwrap();
+            assert!(std::thread::Builder::new().spawn(|| ()).is_err());
+            let tasks = [1, 2, 3].map(|number| runtime.spawn_blocking(move || number));
+            tasks.map(|task| runtime.block_on(task).unwrap())
+        });
+        assert_eq!(refused.join().unwrap(), [1, 2, 3]);
     }
 }
