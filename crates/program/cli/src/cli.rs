@@ -173,6 +173,9 @@ fn parse(long_version: &'static str, domains: &SiteDomains) -> Result<Arguments,
 
 /// Each command is boxed: as parts of one future, they are inlined into one very large function.
 fn run(command: Command, globals: &Globals) -> Running<'_> {
+    if matches!(command, Command::Serve(_) | Command::Node(_)) {
+        runtime::keep_one_thread();
+    }
     match command {
         // These choose their exit code.
         Command::Demo(arguments) => demo::run(arguments),

@@ -11,18 +11,17 @@ use tokio::runtime::{Builder, Runtime};
 const THREAD_IDLE_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub(super) fn build() -> io::Result<Runtime> {
-    let runtime =
-        Builder::new_multi_thread().thread_keep_alive(THREAD_IDLE_TIMEOUT).enable_all().build()?;
-    runtime.spawn_blocking(keep_one_thread);
-    Ok(runtime)
+    Builder::new_multi_thread().thread_keep_alive(THREAD_IDLE_TIMEOUT).enable_all().build()
 }
 
 /// If the system refuses a new thread, as at `TasksMax`, tokio queues blocking work for a thread
-/// that it has, and panics if it has none. So this task always holds one. It queues itself again
+/// that it has, and panics if it has none. So a task always holds one. It queues itself again
 /// instead of looping, so that this thread can take other work.
-fn keep_one_thread() {
-    std::thread::sleep(THREAD_IDLE_TIMEOUT / 2);
-    tokio::task::spawn_blocking(keep_one_thread);
+pub(super) fn keep_one_thread() {
+    tokio::task::spawn_blocking(|| {
+        std::thread::sleep(THREAD_IDLE_TIMEOUT / 2);
+        keep_one_thread();
+    });
 }
 
 #[cfg(test)]
@@ -61,6 +60,7 @@ mod tests {
     #[test]
     fn blocking_work_is_done_while_the_system_refuses_threads() {
         let runtime = build().unwrap();
+        runtime.block_on(async { keep_one_thread() });
         std::thread::sleep(THREAD_IDLE_TIMEOUT * 3);
         let calls = [libc::SYS_clone, libc::SYS_clone3].map(|call| (call, Vec::new()));
         let refuse = SeccompAction::Errno(libc::EAGAIN as u32);
