@@ -37,12 +37,13 @@ PATTERNS = {
     "response head": r"serve::respond|edge::(response|snapshot)",
     "rest of serve": r"(edge|serve|ports)::",
 }
-# Anywhere in a chain: the mesh, and tasks that run on a timer.
+# Anywhere in a chain: the mesh, tasks that run on a timer, and the end of a thread that was idle.
 BACKGROUND_FRAME = re.compile(
     r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn|adapters::(upkeep|voters)"
     r"|node::(\w+::)?(allocator|background|news|orders|renewal|routing)|serve::origin::check::"
     r"|telemetry::(load::|history::(database::|History::flush))"
-    r"|origins::pool::Pool::sweep|background_thread_entry)"
+    r"|origins::pool::Pool::sweep|background_thread_entry"
+    r"|__nptl_deallocate_tsd|__libc_thread_freeres)"
 )
 RUNTIME_FRAME = re.compile(r"<*(tokio|mio)::")
 STAGES = [*PATTERNS, RUNTIME, OTHER, BACKGROUND]
