@@ -17,6 +17,7 @@ pub(super) fn build() -> io::Result<Runtime> {
 /// If the system refuses a new thread, as at `TasksMax`, tokio queues blocking work for a thread
 /// that it has, and panics if it has none. So a task always holds one. It queues itself again
 /// instead of looping, so that this thread can take other work.
+#[expect(clippy::disallowed_methods, reason = "it sleeps on a thread for blocking work")]
 pub(super) fn keep_one_thread() {
     tokio::task::spawn_blocking(|| {
         std::thread::sleep(THREAD_IDLE_TIMEOUT / 2);
@@ -25,6 +26,7 @@ pub(super) fn keep_one_thread() {
 }
 
 #[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "these tests sleep outside the runtime")]
 mod tests {
     use std::cell::Cell;
     use std::sync::{Arc, Barrier};
