@@ -323,8 +323,7 @@ def drain_waits_for_the_ttl_of_replaced_records(mesh: Mesh) -> None:
     drained = operator.run("drain", second.name)
     assert drained.returncode == 0, drained
     assert f"until resolvers have forgotten {second.name}" in drained.stderr, drained
-    # The mesh counts in whole seconds.
-    assert time.monotonic() - replaced_at >= ttl - 1
+    assert time.monotonic() - replaced_at >= ttl
 
 
 def second_agreement_keeps_the_original_records(mesh: Mesh) -> None:

@@ -18,6 +18,8 @@ const WAIT_MAX: Duration = Duration::from_secs(180);
 const FAILURE_WAIT: Duration = Duration::from_secs(30);
 /// How long the leader may take to find another edge healthy.
 const HOLD_WAIT: Duration = Duration::from_secs(8);
+/// What `cached_seconds` may lack: both the time of a write and the time left are rounded down.
+const ROUNDING_SECONDS: u64 = 2;
 
 /// Returns when no name server gives the node's addresses, with the TTL for which resolvers may
 /// still do that. Fails if an address stays.
@@ -40,13 +42,13 @@ pub(super) async fn wait_until_removed(name: &NodeName, globals: &Globals) -> an
             };
             let ttls = report.domains.iter().filter(is_written).map(|it| u64::from(it.ttl_seconds));
             let ttl = ttls.max().unwrap_or(0);
+            let seconds = ttl.max(edge.cached_seconds + ROUNDING_SECONDS);
             if edge.cached_seconds > ttl {
                 output::note(format!(
-                    "earlier records with {name} had a longer TTL, so this takes {} s",
-                    edge.cached_seconds
+                    "earlier records with {name} had a longer TTL, so this takes {seconds} s"
                 ));
             }
-            return Ok(ttl.max(edge.cached_seconds));
+            return Ok(seconds);
         };
         if let Some(DomainReport { domain, reason, .. }) =
             open.iter().find(|it| waited >= wait_max(it.state))
