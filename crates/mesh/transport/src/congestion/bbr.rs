@@ -139,7 +139,12 @@ impl Bbr {
             return;
         }
         self.round.lost_bytes += bytes;
-        let [sent, lost] = [self.round.sent_window, self.round.lost_bytes]
+        // A burst is larger than its window, and so is its random loss.
+        let burst = match self.phase {
+            Phase::Startup => (self.round.acked_bytes + self.round.lost_bytes).min(BURST_BYTES),
+            _ => 0,
+        };
+        let [sent, lost] = [self.round.sent_window.max(burst), self.round.lost_bytes]
             .map(|bytes| bytes as f64 / self.packet_bytes as f64);
         let overrun = if self.phase == Phase::Startup { sent * STARTUP_LOSS } else { 0.0 };
         self.round.is_lossy = lost > self.path.tolerated_loss(sent) + overrun;

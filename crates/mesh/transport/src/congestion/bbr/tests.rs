@@ -158,6 +158,23 @@ fn page_leaves_as_a_burst_until_the_path_shows_congestion() {
 }
 
 #[test]
+fn loss_in_a_burst_ends_the_startup_only_beyond_its_share_of_the_burst() {
+    for (lost_every, is_congestion) in [(30, false), (4, true)] {
+        let (start, rtt) = (Bottleneck::new(OCEAN).now, Duration::from_millis(160));
+        let mut bbr = Bbr::new(start, 1_200);
+        bbr.on_ack(start + rtt, start, 100, 0);
+        let (sent, now, packets) = (start + rtt * 2, start + rtt * 3, super::BURST_BYTES / 1_200);
+        for number in 1..=packets {
+            match number % lost_every {
+                0 => bbr.on_loss(now, sent, 1_200),
+                _ => bbr.on_ack(now, sent, 1_200, (packets - number) * 1_200),
+            }
+        }
+        assert_eq!(bbr.phase != super::Phase::Startup, is_congestion, "1 of {lost_every} is lost");
+    }
+}
+
+#[test]
 fn small_buffer_on_a_short_path_is_not_flooded() {
     for (mbit, rtt_ms, buffer_ms) in [(500.0, 0, 2), (500.0, 1, 1), (100.0, 2, 2), (200.0, 5, 2)] {
         let outcome = running(Link { mbit, rtt_ms, buffer_ms, ..SHALLOW }).run(2).remove(0);
