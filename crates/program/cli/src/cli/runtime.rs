@@ -51,7 +51,8 @@ mod tests {
             });
         }
         barrier.wait();
-        let (began, threads) = (Instant::now(), || Arc::strong_count(&barrier) - 1);
+        let began = Instant::now();
+        let threads = || Arc::strong_count(&barrier) - 1;
         while threads() > 8 {
             assert!(began.elapsed() < Duration::from_secs(30), "{} threads are left", threads());
             runtime.spawn_blocking(|| ());

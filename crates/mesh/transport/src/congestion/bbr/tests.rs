@@ -160,10 +160,13 @@ fn page_leaves_as_a_burst_until_the_path_shows_congestion() {
 #[test]
 fn loss_in_a_burst_ends_the_startup_only_beyond_its_share_of_the_burst() {
     for (lost_every, is_congestion) in [(30, false), (4, true)] {
-        let (start, rtt) = (Bottleneck::new(OCEAN).now, Duration::from_millis(160));
+        let start = Bottleneck::new(OCEAN).now;
+        let rtt = Duration::from_millis(160);
         let mut bbr = Bbr::new(start, 1_200);
         bbr.on_ack(start + rtt, start, 100, 0);
-        let (sent, now, packets) = (start + rtt * 2, start + rtt * 3, super::BURST_BYTES / 1_200);
+        let sent = start + rtt * 2;
+        let now = sent + rtt;
+        let packets = super::BURST_BYTES / 1_200;
         for number in 1..=packets {
             match number % lost_every {
                 0 => bbr.on_loss(now, sent, 1_200),
