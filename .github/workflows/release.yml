@@ -1,4 +1,4 @@
-# For a tag such as v0.6.0: builds the packages and the container image, tries and attests each, and
+# For a tag such as v0.7.0: builds the packages and the container image, tries and attests each, and
 # then publishes the release. The logic is in cluster/packaging, where it can be run without GitHub.
 name: Release
 
