@@ -183,6 +183,7 @@ fn requirements(state: &State, command: &Command) -> Vec<Requirement> {
     for document in changes(command).iter().filter_map(Change::document) {
         match document {
             Document::Distribution(site) => all.extend(site.requirements()),
+            Document::CachePolicy(named) => all.extend(named.policy().requirement()),
             Document::RedirectList(list) => all.extend(list.requirement()),
             Document::Token(it) if it.is_tunnel() => all.push(Requirement::of_key(5, "tunnel")),
             Document::Notification(_) => all.push(Requirement::new(6, "a notification")),

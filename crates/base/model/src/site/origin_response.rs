@@ -26,6 +26,9 @@ pub struct OriginResponseRule {
     /// Condition: the response sets a cookie with this name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sets_cookie: Option<NamePattern>,
+    /// Condition: the response comes from a target in the origin's `follow_redirects`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub redirect_target: bool,
     /// Headers that replace those of the origin.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub set_headers: Vec<ResponseHeader>,

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
+use crate::protocol::Requirement;
 use crate::wildcard::Wildcard;
 
 pub(crate) mod managed;
@@ -92,6 +93,10 @@ pub struct CachePolicy {
     /// When the response to a request with a cookie outside the key may go to other viewers.
     #[serde(skip_serializing_if = "ShareDespiteCookie::is_default")]
     pub share_despite_cookie: ShareDespiteCookie,
+    /// Whether a response to a cookie or `Authorization` goes to other viewers because the origin
+    /// calls it public (RFC 9111 §3.5). Strangers then get it without the origin's login.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub share_if_public: bool,
     /// Milliseconds that a viewer with credentials waits for another viewer's fetch of a URL that
     /// is not known to be cacheable. Then it sends its own request.
     #[serde(skip_serializing_if = "is_default_collapse_timeout")]
@@ -282,6 +287,11 @@ impl CachePolicy {
         Duration::from_millis(self.collapse_timeout_ms.into())
     }
 
+    /// What nodes must speak to read it.
+    pub fn requirement(&self) -> Option<Requirement> {
+        self.share_if_public.then(|| Requirement::of_key(8, "share_if_public"))
+    }
+
     /// Whether nothing is ever stored.
     pub fn is_disabled(&self) -> bool {
         self.max_ttl_seconds == 0
@@ -322,6 +332,7 @@ impl Default for CachePolicy {
             dangerously_cache_private: false,
             set_cookie: SetCookie::default(),
             share_despite_cookie: ShareDespiteCookie::default(),
+            share_if_public: false,
             collapse_timeout_ms: COLLAPSE_TIMEOUT_MS,
             viewer_cache_control: ViewerCacheControl::default(),
             min_ttl_overrides_no_cache: false,

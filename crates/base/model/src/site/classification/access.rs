@@ -220,6 +220,16 @@ mod tests {
                 7,
                 "the key content_encoding",
             ),
+            (
+                json!({ "origin_responses": [{ "redirect_target": true }] }),
+                8,
+                "the key redirect_target",
+            ),
+            (
+                json!({ "default_cache_behavior": { "cache_policy": { "share_if_public": true } } }),
+                8,
+                "the key share_if_public",
+            ),
         ] {
             assert_eq!(settings(keys), [(protocol, setting.to_owned())]);
         }

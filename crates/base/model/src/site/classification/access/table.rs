@@ -88,7 +88,7 @@ classify! {
     cached_methods:          NO,             NONE,          Since(2);
     viewer_protocol_policy:  HTTPS,          NONE,          Since(2);
     compress:                NO,             NONE,          Since(2);
-    cache_policy:            NO,             IGNORED_QUERY, Since(2);
+    cache_policy:            NO,             IGNORED_QUERY, ByValue(2, values::cache_policy);
     origin_request_policy:   SHORT_BODY,     NONE,          Since(2);
     response_headers_policy: NO,             NONE,          Since(2);
     fixed_response:          FIXED_RESPONSE, NONE,          Since(2);

@@ -1,6 +1,7 @@
 //! The values that are younger than their key. Enums are matched without a wildcard, and tables are
 //! taken apart without `..`, so that a new value does not compile until it has a protocol.
 
+use crate::behavior::CacheBehavior;
 use crate::distribution::Distribution;
 use crate::origin::{Origin, ShieldChoice};
 use crate::protocol::Requirement;
@@ -35,11 +36,16 @@ pub(super) fn origin_responses(site: &Distribution) -> Vec<Requirement> {
     used([
         (rules().any(|rule| !rule.tags.is_empty()), 5, "the key tags"),
         (rules().any(|rule| rule.content_encoding.is_some()), 7, "the key content_encoding"),
+        (rules().any(|rule| rule.redirect_target), 8, "the key redirect_target"),
     ])
 }
 
 pub(super) fn rules(site: &Distribution) -> Vec<Requirement> {
     used([(!site.rules.variables().is_empty(), 5, "the key ${…}")])
+}
+
+pub(super) fn cache_policy(behavior: &CacheBehavior) -> Vec<Requirement> {
+    Vec::from_iter(behavior.cache_policy.requirement())
 }
 
 pub(super) fn domain_name(origin: &Origin) -> Vec<Requirement> {
