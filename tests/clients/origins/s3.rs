@@ -87,6 +87,12 @@ fn a_private_bucket_answers_a_node_that_has_the_key() {
             let body = String::from_utf8_lossy(&answer.body);
             ensure!(answer.status == expect, "{}: {body}", answer.status);
             ensure!((expect == 200) == (body == "private"), "{body}");
+            let acl = Call::get("a", "/a%20b/%c3%bc+'(1)$.txt?acl");
+            let answer = client::send(door, acl, stage::PATIENCE).await?;
+            ensure!((expect == 200) == (answer.body == "private"), "{:?}", answer.body);
+            let answer =
+                client::send(door, Call::get("a", "/?list-type=2"), stage::PATIENCE).await?;
+            ensure!(answer.status == 403, "{}", answer.status);
             let body = bytes::Bytes::from_static(b"new");
             let upload = Call { method: Method::PUT, body, ..Call::get("a", "/new") };
             let answer = client::send(door, upload, stage::PATIENCE).await?;

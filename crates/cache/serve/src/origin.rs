@@ -157,7 +157,9 @@ pub fn preview<'a>(
 ) -> Option<(&'a Origin, OriginRequest, Changes<'a>)> {
     let origin = resolved.distribution.origin_of(resolved.behavior())?;
     let changes = Changes::of(&outgoing, origin, resolved);
-    Some((origin, outgoing.address(world, origin, resolved), changes))
+    let mut request = outgoing.address(world, origin, resolved);
+    signing::narrow(resolved.behavior(), origin, &mut request.target);
+    Some((origin, request, changes))
 }
 
 fn outgoing(world: &World, request: &CacheRequest, known: Known<'_>) -> Outgoing {

@@ -10,6 +10,7 @@ use ports::{Body, BodyError, Chunk, Host, Journal, OriginAnswer, OriginError, Or
 
 use crate::origin::outgoing::Outgoing;
 use crate::origin::response::Changes;
+use crate::origin::signing::Operation;
 use crate::origin::turn::Turn;
 use crate::origin::{signing, unsent, ways};
 use crate::world::World;
@@ -63,14 +64,21 @@ pub(crate) async fn with(
     let occasion = outgoing.occasion;
     let changes = Changes::of(&outgoing, origin, resolved);
     let original_head = outgoing.original_head.clone();
-    let requested = origin
-        .access
-        .is_some()
-        .then(|| outgoing.headers.base().authority(&resolved.requested_url.host));
+    let host = &resolved.requested_url.host;
+    let requested = origin.access.is_some().then(|| outgoing.headers.base().authority(host));
     let mut request = outgoing.address(world, origin, resolved);
     let confined = requested.map_or(Ok(()), |requested| {
         signing::confine(world, resolved, origin, &requested, &mut request)
     });
+    let operation = match purpose {
+        Purpose::Viewers => signing::narrow(resolved.behavior(), origin, &mut request.target),
+        Purpose::Check | Purpose::Time => Operation::Allowed,
+    };
+    if operation == Operation::Refused {
+        let mut answer = signing::refusal();
+        changes.apply(world, answer.status, &mut answer.headers);
+        return Ok(answer);
+    }
     let sent = health.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = health.begin();
     let answered = match (confined, relay) {
@@ -79,14 +87,9 @@ pub(crate) async fn with(
         (Err(error), _) => Err(error),
     };
     report(answered.as_ref().map(|answer| answer.status));
-    let result = match &answered {
-        Ok(answer) if fails(answer.status, purpose) => Some(Err(Fault::Status)),
-        Ok(_) => Some(Ok(())),
-        Err(error) => fault_of(error).map(Err),
-    };
     let now = world.host.now();
     let latency = now.since(sent.began());
-    if let Some(result) = result {
+    if let Some(result) = result_of(&answered, purpose) {
         if result.is_err() {
             let path = CacheKey::of(&[resolved.requested_url.path.without_query().as_bytes()]);
             health.note_failure(|all| match answered.as_ref().is_err_and(unsent::was_not_sent) {
@@ -100,7 +103,8 @@ pub(crate) async fn with(
         let change = sent.ended(now, result, world.host.dice() as u64);
         tell(&*world.journal, &health.server, change);
     }
-    answered.map(|mut answer| {
+    answered.map(|answer| {
+        let mut answer = operation.screen(answer);
         if let Some(slot) = original_head {
             slot.get_or_init(|| (answer.status, answer.headers.clone()));
         }
@@ -125,6 +129,18 @@ pub(crate) async fn with(
         }
         answer
     })
+}
+
+/// Whether the origin has worked; `None` if `answered` says nothing about it.
+fn result_of(
+    answered: &Result<OriginAnswer, OriginError>,
+    purpose: Purpose,
+) -> Option<Result<(), Fault>> {
+    match answered {
+        Ok(answer) if fails(answer.status, purpose) => Some(Err(Fault::Status)),
+        Ok(_) => Some(Ok(())),
+        Err(error) => fault_of(error).map(Err),
+    }
 }
 
 /// Whether a response with this status counts as a failure of the origin.

@@ -1,18 +1,96 @@
 //! What the node's AWS key may sign: requests for the buckets and prefixes of a distribution's own
 //! origins with `access`. Only a token for the whole mesh can set those, while a site's token can
 //! change functions, policies and rules. So the request is checked as it is about to be signed.
+//!
+//! There, a viewer only reads objects, unless the behavior allows writes or names parameters.
 
 use std::slice;
 
-use model::{Authority, Origin, percent};
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
+use http::{HeaderMap, StatusCode};
+use model::behavior::Methods;
+use model::policy::Names;
+use model::policy::origin_request::ForwardedQueries;
+use model::{Authority, CacheBehavior, Origin, Wildcard, percent};
 use ports::resolved::Resolved;
-use ports::{OriginError, OriginRequest};
+use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 
 use crate::world::World;
 
 const AMZ_PREFIX: &str = "x-amz-";
 /// These name a second object, in any bucket. S3 reads them from the query too.
 const SOURCES: [&str; 2] = ["x-amz-copy-source", "x-amz-rename-source"];
+/// A behavior that names one of these parameters offers listings.
+const OF_LISTINGS: [&str; 3] = ["list-type", "prefix", "delimiter"];
+
+/// What a viewer's request asks of an origin.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Operation {
+    /// What the site offers.
+    Allowed,
+    /// An object, or else the store's API: `/a` is a bucket at a path-style endpoint. Only the
+    /// response shows which.
+    Ambiguous,
+    /// The bucket itself.
+    Refused,
+}
+
+impl Operation {
+    /// `answer`, unless it is one of the store's API. That has XML or JSON without the validators
+    /// which every object has.
+    pub(super) fn screen(self, answer: OriginAnswer) -> OriginAnswer {
+        let headers = &answer.headers;
+        let is_of_api = || {
+            let media_type = headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok());
+            media_type.is_some_and(|it| it.contains("/xml") || it.contains("/json"))
+                && !headers.contains_key(ETAG)
+                && !headers.contains_key(LAST_MODIFIED)
+        };
+        let is_refused = self == Operation::Ambiguous && answer.status.is_success() && is_of_api();
+        if is_refused { refusal() } else { answer }
+    }
+}
+
+/// The status that the store would send if the key could only read objects, so that error pages and
+/// failover treat both alike.
+pub(super) fn refusal() -> OriginAnswer {
+    let headers = HeaderMap::from_iter([(CONTENT_LENGTH, 0.into())]);
+    OriginAnswer { status: StatusCode::FORBIDDEN, headers, body: Body::Empty }
+}
+
+/// Removes the parameters that `behavior` does not name from a viewer's `target` at a signed
+/// `origin`: to S3, they select operations, versions and response headers.
+pub(super) fn narrow(behavior: &CacheBehavior, origin: &Origin, target: &mut String) -> Operation {
+    if origin.access.is_none() || behavior.allowed_methods == Methods::All {
+        return Operation::Allowed;
+    }
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let named = Vec::from_iter(query.split('&').filter(|pair| is_named(behavior, name_of(pair))));
+    let query = named.join("&");
+    let prefix = origin.origin_path.as_ref().map_or("", |it| it.as_str());
+    let key = percent::decode(path.strip_prefix(prefix).unwrap_or(path).as_bytes());
+    let parts = Vec::from_iter(segments(&key).filter(|part| !matches!(*part, b"" | b".")));
+    let may_be_bucket = prefix.is_empty() && parts.len() == 1;
+    let operation = if OF_LISTINGS.iter().any(|name| is_named(behavior, name)) {
+        Operation::Allowed
+    } else if parts.is_empty() || parts.iter().any(|part| part == b"..") {
+        Operation::Refused
+    } else if query.is_empty() || may_be_bucket {
+        Operation::Ambiguous
+    } else {
+        Operation::Allowed
+    };
+    *target = if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") };
+    operation
+}
+
+/// Whether a whitelist of `behavior` has the parameter `name`.
+fn is_named(behavior: &CacheBehavior, name: &str) -> bool {
+    let has = |listed: &[String]| listed.iter().any(|it| Wildcard::Star.matches(it, name));
+    let forwarded = &behavior.origin_request_policy.query_strings;
+    matches!(&behavior.cache_policy.query_strings, Names::Whitelist(listed) if has(listed))
+        || matches!(forwarded, ForwardedQueries::Whitelist(listed) if has(listed))
+}
 
 /// Gives `request` for the signed `origin` that origin's `Host`, and checks that the key may sign
 /// it. The viewer has `requested` that host.
@@ -70,14 +148,21 @@ fn is_below(prefix: &str, target: &str) -> bool {
     let path = target.split_once('?').map_or(target, |(path, _)| path);
     let Some(rest) = path.strip_prefix(prefix) else { return false };
     let rest = percent::decode(rest.as_bytes());
-    rest.starts_with(b"/") && !rest.split(|byte| b"/\\".contains(byte)).any(|part| part == b"..")
+    rest.starts_with(b"/") && !segments(&rest).any(|part| part == b"..")
+}
+
+fn segments(path: &[u8]) -> impl Iterator<Item = &[u8]> {
+    path.split(|byte| b"/\\".contains(byte))
+}
+
+fn name_of(pair: &str) -> &str {
+    pair.split_once('=').map_or(pair, |(name, _)| name)
 }
 
 fn names_source(origin: &Origin, target: &str) -> bool {
     let is_source = |name: &[u8]| SOURCES.iter().any(|it| name.eq_ignore_ascii_case(it.as_bytes()));
     let pairs = target.split_once('?').into_iter().flat_map(|(_, query)| query.split('&'));
-    let mut names = pairs.map(|pair| pair.split_once('=').map_or(pair, |(name, _)| name));
-    names.any(|name| is_source(&percent::decode(name.as_bytes())))
+    pairs.map(name_of).any(|name| is_source(&percent::decode(name.as_bytes())))
         || origin.custom_headers.iter().any(|it| is_source(it.name.as_header().as_str().as_bytes()))
 }
 

@@ -1,5 +1,5 @@
 //! Origins that get signed requests are only read from, unless the site lists more methods, and
-//! only within their buckets and prefixes.
+//! only within their buckets and prefixes. Viewers read objects, and no other part of S3's API.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use model::{Distribution, Origin, OriginGroup};
 use policy::Scheme;
 use policy::function::ChosenOrigin;
 use ports::resolved::{Detour, Resolved};
-use serde_json::json;
+use serde_json::{Value, json};
 use serve::origin::works;
 
 #[test]
@@ -116,4 +116,139 @@ fn signed_request_has_the_host_of_its_origin_and_names_no_second_object() {
         shop.origins[0].custom_headers = serde_json::from_value(header).unwrap();
     });
     assert_eq!((lab.get("n1", "/a").status(), lab.origin.count()), (502, 0));
+}
+
+const WRITES: [&str; 7] = ["GET", "HEAD", "OPTIONS", "PUT", "POST", "PATCH", "DELETE"];
+
+/// A site with this default `behavior`, whose store answers every request.
+fn with_behavior(behavior: Value, origin_path: Option<&str>) -> Lab {
+    let lab = with_buckets(|shop| {
+        shop.default_cache_behavior = serde_json::from_value(behavior).unwrap();
+        shop.default_cache_behavior.target_origin_id = "main".into();
+        shop.origins[0].origin_path = serde_json::from_value(json!(origin_path)).unwrap();
+    });
+    lab.origin.otherwise(|_| Reply::new("etag:\"1\"", "done"));
+    lab
+}
+
+/// Behaviors that name no parameter: with the cache, on the pass path, and as CloudFront has them.
+fn naming_nothing() -> [Value; 5] {
+    [
+        json!({}),
+        json!({ "bypass": { "paths": ["/*"] } }),
+        json!({ "cache_policy": "CachingDisabled", "origin_request_policy": "AllViewer" }),
+        json!({ "cache_policy": { "query_strings": { "allExcept": ["utm_*"] } } }),
+        json!({ "allowed_methods": ["GET", "HEAD", "OPTIONS"] }),
+    ]
+}
+
+fn last_target(lab: &Lab) -> String {
+    lab.origin.seen().last().unwrap().target.clone()
+}
+
+#[test]
+fn parameters_that_no_whitelist_names_are_not_signed() {
+    for behavior in naming_nothing() {
+        let lab = with_behavior(behavior.clone(), None);
+        for query in ["v=2", "acl", "versionId=1", "%61cl&", "response-content-type=text/html"] {
+            assert_eq!(lab.get("n1", &format!("/b?{query}")).answer(), (200, "done".into()));
+            assert_eq!(last_target(&lab), "/b", "{behavior} {query}");
+        }
+    }
+}
+
+#[test]
+fn no_spelling_of_the_bucket_s_root_is_signed() {
+    let roots = ["/", "/?list-type=2", "/?policy", "//", "/%2F", "/%2e", "/.%2F", "/%5C", "/a/.."];
+    for behavior in naming_nothing() {
+        for origin_path in [None, Some("/bucket")] {
+            let lab = with_behavior(behavior.clone(), origin_path);
+            for root in roots {
+                assert_eq!(lab.get("n1", root).status(), 403, "{behavior} {root}");
+                assert_eq!(lab.ask("n1", Ask::head(root)).status(), 403, "{behavior} {root}");
+            }
+            assert!(matches!(lab.get("n1", "/a%2F..").status(), 400 | 403));
+            assert_eq!(lab.origin.count(), 0, "{behavior}");
+            assert_eq!(lab.get("n1", "/about/").body(), "done");
+        }
+    }
+}
+
+#[test]
+fn root_of_a_bucket_gets_the_root_object_or_the_page_for_403() {
+    let lab = with_buckets(|shop| {
+        shop.default_cache_behavior.allowed_methods = Methods::Unlisted;
+        shop.default_root_object = serde_json::from_value(json!("a")).unwrap();
+        let page = json!([{ "error_code": 403, "response_page_path": "/a", "response_code": 200 }]);
+        shop.custom_error_responses = serde_json::from_value(page).unwrap();
+    });
+    for root in ["/?list-type=2", "/%2F?list-type=2"] {
+        assert_eq!(lab.get("n1", root).answer(), (200, "done".into()));
+        assert_eq!(last_target(&lab), "/site/a");
+    }
+}
+
+#[test]
+fn path_style_endpoint_gives_viewers_objects_and_no_listing() {
+    let naming = json!({ "cache_policy": { "query_strings": { "whitelist": ["v"] } } });
+    for behavior in naming_nothing().into_iter().chain([naming]) {
+        let lab = with_behavior(behavior.clone(), None);
+        lab.origin.otherwise(|seen| match seen.target.as_str() {
+            "/feed.xml" => Reply::new("content-type:application/xml|etag:\"1\"", "feed"),
+            "/admin/info" => Reply::new("content-type:application/json", "users"),
+            _ => Reply::new("content-type:application/xml; charset=UTF-8", "keys"),
+        });
+        for target in ["/bucket", "/bucket/", "/bucket?v=1", "/bucket%2F", "/admin/info"] {
+            assert_eq!(lab.get("n1", target).answer(), (403, "".into()), "{behavior} {target}");
+        }
+        assert_eq!(lab.get("n1", "/feed.xml").body(), "feed");
+    }
+}
+
+#[test]
+fn behavior_keeps_the_parameters_that_it_names_and_all_if_it_allows_writes() {
+    let naming =
+        |policy: &str, name| json!({ policy: { "query_strings": { "whitelist": [name] } } });
+    let forwarding = |name| naming("origin_request_policy", name);
+    let writing = || json!({ "allowed_methods": WRITES });
+    for (behavior, target, sent) in [
+        (naming("cache_policy", "versionId"), "/b?acl&versionId=1", Some("/b?versionId=1")),
+        (forwarding("response-*"), "/b?acl&response-expires=0", Some("/b?response-expires=0")),
+        (forwarding("tagging"), "/b?tagging", Some("/b?tagging")),
+        (naming("cache_policy", "v"), "/?v=1", None),
+        (naming("cache_policy", "list-type"), "/?list-type=2&policy", Some("/?list-type=2")),
+        (naming("cache_policy", "prefix"), "/?prefix=a", Some("/?prefix=a")),
+        (writing(), "/b?uploadId=1", Some("/b?uploadId=1")),
+        (writing(), "/?uploads", Some("/?uploads")),
+    ] {
+        let lab = with_behavior(behavior, Some("/bucket"));
+        lab.origin.otherwise(|_| Reply::new("content-type:application/xml", "done"));
+        assert_eq!(lab.get("n1", target).status(), if sent.is_some() { 200 } else { 403 });
+        let seen = lab.origin.seen().pop().map(|it| it.target);
+        assert_eq!(seen, sent.map(|it| format!("/bucket{it}")), "{target}");
+    }
+}
+
+#[test]
+fn writes_of_one_behavior_do_not_open_the_others() {
+    let lab = with_buckets(|shop| {
+        let uploads = json!({
+            "path_pattern": "/up/*", "target_origin_id": "main", "allowed_methods": WRITES,
+        });
+        shop.cache_behaviors = vec![serde_json::from_value(uploads).unwrap()];
+        shop.default_cache_behavior.allowed_methods = Methods::Unlisted;
+    });
+    assert_eq!(lab.get("n1", "/a?acl").body(), "done");
+    assert_eq!(last_target(&lab), "/site/a");
+}
+
+#[test]
+fn bucket_that_a_rule_chooses_only_gives_objects() {
+    let lab = with_buckets(|shop| {
+        shop.origins[0].access = None;
+        shop.default_cache_behavior.allowed_methods = Methods::Unlisted;
+        shop.rules = serde_json::from_value(json!([{ "origin": "other" }])).unwrap();
+    });
+    assert_eq!(lab.get("n1", "/a?acl").body(), "done");
+    assert_eq!((lab.get("n1", "/").status(), last_target(&lab)), (403, "/site/a".into()));
 }
