@@ -43,7 +43,8 @@ pub fn file(
     tables: impl IntoIterator<Item = (Kind, Value)>,
     spelling: Spelling,
 ) -> Result<String, Error> {
-    let text = |(kind, table): (Kind, Value)| {
+    let text = |(kind, mut table): (Kind, Value)| {
+        name_plain_http(&mut table);
         let (section, table) = match (kind, spelling, table) {
             (Kind::Distribution, Spelling::Site, Value::Table(site)) => {
                 let domains =
@@ -55,6 +56,14 @@ pub fn file(
         toml::to_string(&Table::from_iter([(section.to_owned(), vec![table].into())]))
     };
     Ok(tables.into_iter().map(text).collect::<Result<Vec<_>, _>>()?.join("\n"))
+}
+
+/// A document omits `http-only`, but in a file the default of a signed origin is HTTPS.
+fn name_plain_http(site: &mut Value) {
+    let origins = site.get_mut("origins").and_then(Value::as_array_mut).into_iter().flatten();
+    for origin in origins.filter_map(Value::as_table_mut).filter(|it| it.contains_key("access")) {
+        origin.entry("protocol_policy").or_insert("http-only".into());
+    }
 }
 
 /// `value` without what it does not need. `is_same` says whether the document stays the same
@@ -155,6 +164,21 @@ mod tests {
              [distribution.purging]\nexpose_tags = false",
             "name = \"shop\"\norigin = \"http://app\"\n",
         );
+    }
+
+    #[test]
+    fn signed_origin_keeps_its_protocol_in_a_written_file() {
+        for protocol in ["http-only", "https-only"] {
+            let text = format!(
+                "[[site]]\nname = 'a'\n[[site.origins]]\ndomain_name = 's3'\n\
+                 protocol_policy = '{protocol}'\n\
+                 access = {{ kind = 's3', region = 'eu', credentials = 'env' }}"
+            );
+            let given = Site::parse(&text).unwrap().distribution;
+            let table = brief(&given[0].clone().into()).unwrap();
+            let written = file([(Kind::Distribution, table)], Spelling::Site).unwrap();
+            assert_eq!(Site::parse(&written).unwrap().distribution, given, "{written}");
+        }
     }
 
     #[test]

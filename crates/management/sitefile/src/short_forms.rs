@@ -1,5 +1,5 @@
 //! The short forms of a site's file: `[[site]]`, `domains`, `https` and `cache`. They are replaced
-//! by the keys that the mesh stores.
+//! by the keys that the mesh stores. So is the default protocol of a signed origin.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -24,6 +24,7 @@ pub(crate) fn expand(root: &mut DeTable<'_>) -> Result<Vec<usize>, Unusable> {
     for (at, site) in tables(root, "distribution") {
         let within = |bad: Unusable| bad.within(&format!("distribution[{at}]"));
         domains(site).and_then(|()| cache(site)).map_err(within)?;
+        signed_origins(site);
         if https(site).map_err(within)? {
             with_https.push(at);
         }
@@ -69,6 +70,21 @@ fn https(site: &mut DeTable<'_>) -> Result<bool, Unusable> {
         set(behavior, "viewer_protocol_policy", "redirect-to-https");
     }
     Ok(true)
+}
+
+/// A signature and a session token must not travel in clear text by default. `http_port` asks for
+/// HTTP, and a tunnel or a socket has no TLS of its own.
+fn signed_origins(site: &mut DeTable<'_>) {
+    for list in ["origins", "origin"] {
+        for (_, origin) in tables(site, list) {
+            let Some(span) = origin.get("access").map(Spanned::span) else { continue };
+            let name = origin.get("domain_name").and_then(|it| it.get_ref().as_str());
+            if name.is_some_and(|it| !it.contains("://")) && !origin.contains_key("http_port") {
+                let https = Spanned::new(span.clone(), DeValue::String("https-only".into()));
+                origin.entry(key("protocol_policy", &span)).or_insert(https);
+            }
+        }
+    }
 }
 
 /// The keys of a table have no order, so the longest pattern wins, as in nginx.
@@ -159,6 +175,27 @@ mod tests {
              rules = [{ bandwidth_limit.bytes_per_second = 1048576 }, { rate_limit = { requests = 1, per = '5' } },\
              { request_headers.set = { ttl_seconds = '1m' } }]",
         );
+    }
+
+    #[test]
+    fn signed_origin_is_reached_over_https_unless_it_says_otherwise() {
+        for (keys, uses_tls, server) in [
+            ("domain_name = 's3'", true, "s3:443"),
+            ("domain_name = 's3:9000'", true, "s3:9000"),
+            ("domain_name = 's3:9000', protocol_policy = 'http-only'", false, "s3:9000"),
+            ("domain_name = 's3', http_port = 9000", false, "s3:9000"),
+            ("domain_name = 'tunnel://s3'", false, "tunnel://s3"),
+            ("domain_name = 'local://a'", false, "local://a"),
+        ] {
+            let access = "access = { kind = 's3', region = 'eu', credentials = 'env' }";
+            let table = format!("{{ {keys}, {access} }}");
+            for origins in ["origins = [@]", "origins = @", "origin = [@]"] {
+                let text = format!("[[site]]\nname = 'a'\n{}", origins.replace('@', &table));
+                let site = Site::parse(&text).unwrap_or_else(|e| panic!("{e}"));
+                let origin = &site.distribution[0].origins[0];
+                assert_eq!((origin.uses_tls(false), &*origin.server()), (uses_tls, server));
+            }
+        }
     }
 
     #[test]
