@@ -5,7 +5,7 @@ use http::header::{
     ACCEPT, ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_ENCODING,
     CONTENT_LANGUAGE, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, DATE, ETAG, EXPIRES, IF_MATCH,
     IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, LAST_MODIFIED, LOCATION,
-    RANGE, VARY,
+    RANGE, RETRY_AFTER, VARY,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::fields::stored;
@@ -82,7 +82,7 @@ pub fn of_target(
         stored::set_target_url(&mut kept, location.fingerprint());
         return (status, kept);
     }
-    let mut kept = only(response, &[CONTENT_RANGE]);
+    let mut kept = only(response, &[CONTENT_RANGE, RETRY_AFTER]);
     kept.insert(CONTENT_LENGTH, 0.into());
     let next = || location.join(str::from_utf8(response.get(LOCATION)?.as_bytes()).ok()?);
     let status = match status.as_u16() {
@@ -127,12 +127,13 @@ pub fn accepts(target: &RedirectTarget, response: &HeaderMap) -> bool {
     has_version || is_for(&target.location, response)
 }
 
-/// The viewer's headers: those of its `redirect`, and those about the body from the `target`.
+/// The viewer's headers: those of its `redirect`, and those about the body or the failure from the
+/// `target`.
 pub fn for_viewer(mut redirect: HeaderMap, status: StatusCode, target: &HeaderMap) -> HeaderMap {
     for name in OF_THE_BODY.iter().chain(&[LOCATION]) {
         redirect.remove(name);
     }
-    redirect.extend(only(target, about_body(target).chain(&[LOCATION])));
+    redirect.extend(only(target, about_body(target).chain(&[LOCATION, RETRY_AFTER])));
     for value in target.get_all(VARY) {
         if !redirect.get_all(VARY).iter().any(|known| known == value) {
             redirect.append(VARY, value.clone());

@@ -394,3 +394,17 @@ fn viewer_gets_the_restrictions_of_the_target_and_the_headers_of_a_radio() {
         assert_eq!(lab.get("e1", "/blob").header(name), expected);
     }
 }
+
+#[test]
+fn target_s_retry_after_reaches_the_viewer() {
+    for (status, has_copy) in [(429, false), (503, false), (429, true), (503, true)] {
+        let lab = registry(Reply::new(FILE, "layer"));
+        if has_copy {
+            pull(&lab, "e1", "ann").body();
+        }
+        store(&lab, Reply::status(status, "retry-after:17", "slow down"));
+        for viewer in [pull(&lab, "e1", "bob"), pull(&lab, "e2", "cy")] {
+            assert_eq!((viewer.status(), viewer.header("retry-after")), (status, "17".into()));
+        }
+    }
+}
