@@ -287,7 +287,12 @@ def hub():
 
     files = serve_kit.server(cdn)
 
+    commits = ["1" * 40]
+
     def resolve(request):
+        if request.path == "/model/resolve/main/config.json":
+            headers = {"ETag": f'"{commits[-1]}"', "X-Repo-Commit": commits[-1]}
+            return 200, headers, commits[-1].encode()
         if request.path != "/team/model/resolve/main/weights.bin":
             return 404, {}, b""
         if request.headers["Authorization"] not in ("Bearer hf_ann", "Bearer hf_bob"):
@@ -305,24 +310,62 @@ def hub():
     replaced = {"huggingface.co": origin, "https-only": "http-only", "*.hf.co": files}
     nodes = mesh_with_site("models", origin, replaced)
 
-    def download(node, user):
+    def download(node, user, file=("team/model", "weights.bin")):
         variables = {
             "HF_ENDPOINT": f"http://{node.http}",
             "HF_HOME": user,
-            "HF_TOKEN": f"hf_{user}",
+            "HF_TOKEN": "" if user == "anonymous" else f"hf_{user}",
             "HF_HUB_DISABLE_XET": "1",
             "HF_HUB_DISABLE_TELEMETRY": "1",
             "HF_HUB_DISABLE_UPDATE_CHECK": "1",
         }
         client = [ROOT / "target/hub-tools/bin/python", "-m", "huggingface_hub.cli.hf"]
-        command = [*client, "download", "team/model", "weights.bin"]
+        command = [*client, "download", *file]
         succeeds = subprocess.run(command, env=os.environ | variables, check=False).returncode == 0
-        return [it.read_bytes() for it in Path(user).glob("**/weights.bin") if succeeds]
+        return sorted(it.read_bytes() for it in Path(user).glob(f"**/{file[1]}") if succeeds)
 
     assert download(nodes[0], "ann") == download(nodes[1], "bob") == [weights]
     assert download(nodes[0], "stranger") == []
     assert downloads == [None], downloads
 
+    # The hub sends this file itself, without a lifetime.
+    small = ("model", "config.json")
+    assert download(nodes[0], "anonymous", small) == [b"1" * 40]
+    commits.append("2" * 40)
+    assert download(nodes[0], "anonymous", small) == [b"1" * 40, b"2" * 40]
+
+
+def bucket():
+    release = os.urandom(20 * MIB)
+    downloads = []
+
+    def storage(request):
+        if request.path.endswith("=expired"):
+            return 400, {}, b""
+        headers = {"ETag": '"1"', "Accept-Ranges": "bytes", "Cache-Control": "private, max-age=0"}
+        headers["Expires"] = request.date_time_string()
+        if request.headers["If-None-Match"] == headers["ETag"]:
+            return 304, headers, b""
+        downloads.append(request.path)
+        return 200, headers, release
+
+    files = serve_kit.server(storage)
+
+    def sign(request):
+        if request.path == "/account":
+            return 200, {"Cache-Control": "private"}, uuid.uuid4().bytes
+        signature = request.headers["Authorization"].removeprefix("Bearer ")
+        return 302, {"Location": f"http://{files}/bucket/app?X-Goog-Signature={signature}"}, b""
+
+    origin = serve_kit.server(sign)
+    replaced = {"releases.internal:8000": origin, "storage.googleapis.com": files}
+    nodes = mesh_with_site("downloads", origin, replaced)
+    for node in nodes:
+        assert node.get("/app", Authorization=f"Bearer {node.name}").content == release
+        kit.expect(node.get("/app", Authorization="Bearer expired"), 400)
+        assert node.get("/account").content != node.get("/account").content
+    assert len(downloads) == 1, downloads
+
 
 if __name__ == "__main__":
-    {"registry": registry, "hub": hub}[sys.argv[1]]()
+    {"registry": registry, "hub": hub, "bucket": bucket}[sys.argv[1]]()

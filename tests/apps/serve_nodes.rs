@@ -96,6 +96,11 @@ fn hugging_face_client_downloads_twice_what_the_hub_sends_once() {
 }
 
 #[test]
+fn bucket_that_says_private_sends_a_file_once() {
+    run("packages", "bucket", &[]);
+}
+
+#[test]
 fn examples_in_the_guides_work() {
     run("guides", "visit", &["unshare", "ip", "curl", "jq", "openssl", "htpasswd", "php"]);
 }

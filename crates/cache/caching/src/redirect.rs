@@ -98,7 +98,7 @@ pub fn of_target(
     (status, kept)
 }
 
-/// Fails if a target's response may not be stored, whatever the site's settings are.
+/// Fails if a target's response may not be stored, whatever the cache policy says.
 pub fn check_storable(status: StatusCode, response: &HeaderMap) -> Result<(), Unstorable> {
     let control = CacheControl::of(response, &[]);
     if status != StatusCode::OK {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::header::{CONTENT_ENCODING, SET_COOKIE};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::fields::stored;
 use model::origin_response::StoredEncoding;
 use model::{OriginResponseRule, Path, Purging, Tag};
 
@@ -24,7 +25,8 @@ pub struct Rules<'a> {
 impl<'a> Rules<'a> {
     /// Sets and removes the headers of a response.
     pub fn apply(self, status: StatusCode, headers: &mut HeaderMap) {
-        let rules: Vec<_> = self.for_path().filter(|rule| holds(rule, status, headers)).collect();
+        let rules: Vec<_> =
+            self.changing(headers).filter(|rule| holds(rule, status, headers)).collect();
         // An error page is not among the compressed files, and a declared coding is the right one.
         if let Some(encoding) = rules.iter().find_map(|rule| rule.content_encoding)
             && matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
@@ -40,7 +42,8 @@ impl<'a> Rules<'a> {
     /// The same for a 304 that updates a stored head. It does not show the status or type of that
     /// head, so it leaves the headers as stored that rules with such conditions change.
     pub fn apply_to_update(self, headers: &mut HeaderMap) {
-        let rules: Vec<_> = self.for_path().filter(|rule| sets_cookie(rule, headers)).collect();
+        let rules: Vec<_> =
+            self.changing(headers).filter(|rule| sets_cookie(rule, headers)).collect();
         for rule in rules.into_iter().rev() {
             if rule.status_codes.is_empty() && rule.content_types.is_empty() {
                 change(rule, headers);
@@ -51,10 +54,13 @@ impl<'a> Rules<'a> {
     }
 
     /// Adds the rules' tags to those in `Surrogate-Key`. In a 304, that header replaces the stored
-    /// one, whose status and type it does not show.
+    /// one, whose status and type it does not show. A target's gets the tags of its redirect later.
     pub fn add_tags(self, status: StatusCode, headers: &mut HeaderMap) {
         let applies = |rule: &&OriginResponseRule| match status {
-            StatusCode::NOT_MODIFIED => headers.contains_key(SURROGATE_KEY),
+            StatusCode::NOT_MODIFIED if is_of_target(headers) => true,
+            StatusCode::NOT_MODIFIED => {
+                !rule.redirect_target && headers.contains_key(SURROGATE_KEY)
+            }
             _ => holds(rule, status, headers),
         };
         let rules = self.for_path().filter(|rule| !rule.tags.is_empty()).filter(applies);
@@ -91,6 +97,12 @@ impl<'a> Rules<'a> {
         self.for_path().any(|rule| rule.browser_ttl_seconds.is_some())
     }
 
+    /// The rules that may change `headers`. What a site writes for its origin's redirect, such as
+    /// `no-store`, is not meant for the file behind it.
+    fn changing(self, headers: &HeaderMap) -> impl Iterator<Item = &'a OriginResponseRule> {
+        self.for_path().filter(move |rule| rule.redirect_target == is_of_target(headers))
+    }
+
     fn for_path(self) -> impl Iterator<Item = &'a OriginResponseRule> {
         self.all.iter().filter(move |rule| {
             rule.path_pattern.as_ref().is_none_or(|it| matches(it, self.path.without_query()))
@@ -104,6 +116,12 @@ fn holds(rule: &OriginResponseRule, status: StatusCode, headers: &HeaderMap) -> 
         && (rule.content_types.is_empty()
             || rule.content_types.iter().any(|it| it.matches(headers)))
         && sets_cookie(rule, headers)
+        && (!rule.redirect_target || is_of_target(headers))
+}
+
+/// Whether the response has, or confirms, the file behind a followed redirect.
+fn is_of_target(headers: &HeaderMap) -> bool {
+    stored::target_url(headers).is_some()
 }
 
 fn sets_cookie(rule: &OriginResponseRule, headers: &HeaderMap) -> bool {

@@ -24,6 +24,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     aliases(site, warnings);
     ignored(site, warnings);
     origin_responses(site, warnings);
+    redirect_targets(site, warnings);
     for (index, custom) in site.custom_error_responses.iter().enumerate() {
         let is_own =
             ![0, ERROR_CACHING_MIN_TTL_SECONDS].contains(&custom.error_caching_min_ttl_seconds);
@@ -96,7 +97,7 @@ fn origin_responses(site: &Distribution, warnings: &mut Warnings) {
     for (at, rule) in site.origin_responses.iter().enumerate() {
         let has_path =
             rule.path_pattern.as_ref().is_some_and(|it| !pattern::covers(it.as_str(), "*"));
-        if has_path || !rule.content_types.is_empty() {
+        if has_path || !rule.content_types.is_empty() || rule.redirect_target {
             continue;
         }
         let sets =
@@ -107,6 +108,27 @@ fn origin_responses(site: &Distribution, warnings: &mut Warnings) {
             default_ttl_seconds instead, or add path_pattern or content_types";
         let keys = [("set_headers", sets), ("remove_headers", removes)];
         warnings.add_each(&format!("origin_responses[{at}]"), &keys, message);
+    }
+}
+
+fn redirect_targets(site: &Distribution, warnings: &mut Warnings) {
+    let follows = site.origins.iter().any(|origin| !origin.follow_redirects.is_empty());
+    for (at, rule) in site.origin_responses.iter().enumerate().filter(|it| it.1.redirect_target) {
+        let at = format!("origin_responses[{at}]");
+        let message = "never holds, since no origin has follow_redirects: add that, or remove it";
+        warnings.add_each(&at, &[("redirect_target", !follows)], message);
+        let keys = [
+            ("sets_cookie", rule.sets_cookie.is_some()),
+            ("browser_ttl_seconds", rule.browser_ttl_seconds.is_some()),
+        ];
+        let message = "has no effect with redirect_target, since viewers get the cookies and the \
+            lifetime of the redirect: remove it";
+        warnings.add_each(&at, &keys, message);
+        if rule.set_headers.iter().any(|it| it.name.as_str() == "etag") {
+            let message = "would give one viewer another's file, since a target confirms a copy by \
+                its ETag: do not set that header";
+            warnings.add_exposure(format!("{at}.set_headers"), message.into());
+        }
     }
 }
 

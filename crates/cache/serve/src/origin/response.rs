@@ -43,6 +43,8 @@ impl<'a> Changes<'a> {
     pub fn apply(&self, world: &World, status: StatusCode, headers: &mut HeaderMap) {
         let Changes { origin, resolved, .. } = *self;
         let behavior = resolved.behavior();
+        // Before the rules, to which one of these marks the response of a redirect's target.
+        stored::remove_internal(headers);
         if let Some((requested, tls)) = &self.hop {
             Hop { origin, tls: *tls, requested }.rewrite(headers);
         }
@@ -61,8 +63,9 @@ impl<'a> Changes<'a> {
         origin_response::collect_tags(&resolved.distribution.purging, headers);
         if self.is_read && !resolved.distribution.origin_responses.is_empty() {
             resolved.origin_rules().add_tags(status, headers);
+            // A rule may have set one.
+            stored::remove_internal(headers);
         }
-        stored::remove_internal(headers);
         // An echo of it would reach the viewers of other requests.
         headers.remove(&REQUEST_ID);
         if behavior.esi {

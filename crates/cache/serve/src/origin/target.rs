@@ -6,7 +6,7 @@ use std::time::Duration;
 use caching::CDN_LOOP;
 use caching::redirect::{for_target, is_content, of_target};
 use http::header::{RANGE, USER_AGENT};
-use http::{HeaderMap, HeaderValue, Method};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::object::Head;
 use model::redirect::{Accepts, Location, RedirectTarget};
 use model::{CacheKey, DistributionName, RequestHeaders};
@@ -118,7 +118,13 @@ pub(crate) async fn send(
     });
     let answer = answered?;
     let (status, mut headers) = of_target(location, answer.status, &answer.headers);
-    request.resolved.origin_rules().add_tags(status, &mut headers);
+    let rules = request.resolved.origin_rules();
+    match status {
+        StatusCode::NOT_MODIFIED => rules.apply_to_update(&mut headers),
+        _ if is_content(status) => rules.apply(status, &mut headers),
+        _ => {}
+    }
+    rules.add_tags(status, &mut headers);
     caching::ensure_date(&mut headers, world.host.corrected_wall());
     let body = if is_content(status) { answer.body } else { Body::Empty };
     Ok(OriginAnswer { status, headers, body: counted(world, &site.name, body) })

@@ -38,7 +38,7 @@ pub(super) fn at_store(lab: &Lab) -> Vec<Seen> {
 }
 
 /// `/blob` redirects each token to a URL of its own, and refuses requests without one.
-fn sign_for_tokens(lab: &Lab) {
+pub(super) fn sign_for_tokens(lab: &Lab) {
     lab.origin.by("/blob", |seen| match token(seen) {
         Some(token) => redirect(&format!("/data?sig={token}"), &format!("x-user:{token}")),
         None => Reply::status(401, "www-authenticate:Bearer", "who?"),
@@ -46,7 +46,7 @@ fn sign_for_tokens(lab: &Lab) {
 }
 
 /// The store has `file` for every signature but `forged`.
-fn store(lab: &Lab, file: Reply) {
+pub(super) fn store(lab: &Lab, file: Reply) {
     lab.origin.otherwise(move |seen| match seen.target.ends_with("forged") {
         true => Reply::status(403, "cache-control:max-age=600", "bad sig=forged"),
         false => file.clone().or_not_modified(seen),
@@ -61,7 +61,7 @@ fn registry(file: Reply) -> Lab {
 }
 
 /// The requests for which the store was to send the file.
-fn downloads(lab: &Lab) -> usize {
+pub(super) fn downloads(lab: &Lab) -> usize {
     at_store(lab).iter().filter(|seen| !seen.headers.contains_key("if-none-match")).count()
 }
 
@@ -175,7 +175,7 @@ fn viewer_gets_the_origin_s_second_answer_if_that_is_no_redirect() {
 }
 
 #[test]
-fn private_target_is_not_stored_whatever_the_site_says() {
+fn private_target_is_not_stored_whatever_the_cache_policy_says() {
     for directive in ["private", "no-store"] {
         let lab = following(|shop| {
             shop.default_cache_behavior.cache_policy.dangerously_cache_private = true;

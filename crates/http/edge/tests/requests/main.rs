@@ -11,6 +11,7 @@ mod health;
 mod repeated;
 mod refusals;
 mod followed_redirects;
+mod redirect_target_rules;
 mod redirected_downloads;
 mod challenges;
 mod hints;

@@ -57,6 +57,21 @@ fn cache_control_that_is_replaced_on_every_page() {
 }
 
 #[test]
+fn entries_for_the_targets_of_redirects() {
+    let entry = "[[origin_responses]]; redirect_target = true";
+    check_all(entry, &[("default_ttl_seconds = 60", "[0].redirect_target: never holds")]);
+    check_all(
+        &format!("[[origins]]; domain_name = 'a'; follow_redirects = ['b']; {entry}"),
+        &[
+            ("remove_headers = ['Cache-Control', 'Expires']", ""),
+            ("browser_ttl_seconds = 60", "[0].browser_ttl_seconds: has no effect"),
+            ("sets_cookie = 'a'; tags = ['a']", "[0].sets_cookie: has no effect"),
+            ("set_headers = [{ name = 'ETag', value = '1' }]", "error: …[0].set_headers…ETag"),
+        ],
+    );
+}
+
+#[test]
 fn pages_that_need_credentials() {
     let page = |code| {
         let keys = "response_page_path = '/index.html'; response_code = 200";

@@ -39,6 +39,7 @@ fn has_same_conditions(one: &OriginResponseRule, other: &OriginResponseRule) -> 
         && one.status_codes == other.status_codes
         && one.content_types == other.content_types
         && one.sets_cookie == other.sets_cookie
+        && one.redirect_target == other.redirect_target
 }
 
 fn scope(site: &Distribution, rule: &OriginResponseRule) -> Scope {
