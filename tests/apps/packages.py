@@ -272,6 +272,28 @@ def registry():
     assert store.sent[layer] == len(blobs[layer]), store.sent[layer] / MIB
 
 
+def cleanup():
+    """A registry without a login that keeps its layers on disk, and gives them a year."""
+    port = kit.free_port()
+    origin = f"127.0.0.1:{port}"
+    settings = {
+        "version": "0.1",
+        "log": {"level": "error", "accesslog": {"disabled": True}},
+        "storage": {"filesystem": {"rootdirectory": "layers"}, "delete": {"enabled": True}},
+        "http": {"addr": origin},
+    }
+    Path("registry.yml").write_text(json.dumps(settings))
+    start(["docker-registry", "serve", "registry.yml"], port)
+    node = mesh_with_site("images", origin, {"registry.internal:5000": origin})[0]
+    blobs = push(node.http, "one", [1000])
+    assert pull(node, "ann", "one")() == blobs
+    layer = f"http://{origin}/v2/team/app/blobs/sha256:{next(iter(blobs))}"
+    kit.expect(requests.delete(layer), 202)
+    again = skopeo("--dest-tls-verify=false", "dir:image-one", f"docker://{node.http}/team/app:two")
+    assert again.wait(kit.TIMEOUT) == 0
+    kit.expect(requests.head(layer))
+
+
 def hub():
     weights = os.urandom(20 * MIB)
     downloads = []
@@ -368,4 +390,4 @@ def bucket():
 
 
 if __name__ == "__main__":
-    {"registry": registry, "hub": hub, "bucket": bucket}[sys.argv[1]]()
+    {"registry": registry, "cleanup": cleanup, "hub": hub, "bucket": bucket}[sys.argv[1]]()

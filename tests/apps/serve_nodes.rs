@@ -90,6 +90,11 @@ fn skopeo_pulls_with_several_tokens_and_minio_sends_each_blob_once() {
 }
 
 #[test]
+fn skopeo_pushes_a_layer_again_that_the_registry_has_removed() {
+    run("packages", "cleanup", &["skopeo", "docker-registry"]);
+}
+
+#[test]
 fn hugging_face_client_downloads_twice_what_the_hub_sends_once() {
     let client = script::root().join("target/hub-tools/bin/python").display().to_string();
     run("packages", "hub", &[&client]);
