@@ -2,9 +2,10 @@
 //!
 //! `table` has one row for each key, and a key without a row does not compile. This file defines
 //! its four columns, and reads them. [`access`] continues the table with what a key means for
-//! viewers and for older nodes.
+//! viewers and for older nodes, and `purges` with the copies that a change of it outdates.
 
 pub mod access;
+mod purges;
 mod table;
 #[cfg(test)]
 mod tests;

@@ -34,16 +34,7 @@ impl Lineage {
         let (before, after) = (in_order(current), in_order(candidate));
         let salt_at = |at: usize| {
             let new = after[at];
-            let precedes = |list: &[&CacheBehavior], other: &CacheBehavior| {
-                list.iter().any(|it| it.path_pattern == other.path_pattern)
-            };
-            // The current behaviors of all paths that `new` may get.
-            let olds = before.iter().enumerate().filter(|(index, old)| {
-                may_overlap(pattern(old), pattern(new))
-                    && !precedes(&after[..at], old)
-                    && !precedes(&before[..*index], new)
-            });
-            let salts = olds.map(|(_, old)| {
+            let salts = predecessors(&before, &after, at).map(|old| {
                 let is_same = fetches_alike((current, old), (candidate, new), has_protocol_5)
                     && !new.request_function().is_some_and(&is_changed);
                 if is_same { old.salt } else { id }
@@ -68,6 +59,37 @@ impl Lineage {
             behavior.salt = salt.copied().unwrap_or_default();
         }
     }
+}
+
+/// The pairs of a behavior of `old` and one of `new` that may cover the same path.
+pub(crate) fn behavior_transitions<'a>(
+    old: &'a Distribution,
+    new: &'a Distribution,
+) -> Vec<(&'a CacheBehavior, &'a CacheBehavior)> {
+    let before = in_order(old);
+    let after = in_order(new);
+    let mut pairs = Vec::new();
+    for (at, new) in after.iter().enumerate() {
+        pairs.extend(predecessors(&before, &after, at).map(|old| (old, *new)));
+    }
+    pairs
+}
+
+/// The behaviors in `before` of all paths that `after[at]` may get.
+fn predecessors<'a>(
+    before: &[&'a CacheBehavior],
+    after: &[&CacheBehavior],
+    at: usize,
+) -> impl Iterator<Item = &'a CacheBehavior> {
+    let precedes = |list: &[&CacheBehavior], other: &CacheBehavior| {
+        list.iter().any(|it| it.path_pattern == other.path_pattern)
+    };
+    let olds = before.iter().enumerate().filter(move |(index, old)| {
+        may_overlap(pattern(old), pattern(after[at]))
+            && !precedes(&after[..at], old)
+            && !precedes(&before[..*index], after[at])
+    });
+    olds.map(|(_, old)| *old)
 }
 
 fn in_order(site: &Distribution) -> Vec<&CacheBehavior> {
