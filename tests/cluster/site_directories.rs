@@ -35,7 +35,7 @@ async fn mesh_follows_a_directory() -> Result<()> {
         page(&stage, name, "/a").await?;
     }
     stage.origin.change();
-    ci.write("policies.toml", policies(800_000))?;
+    ci.write("policies.toml", policies(1_000_000))?;
     ensure!(ci.json(&format!("{apply} --purge")).await?["purged"] == json!(["shop"]));
     ensure!(page(&stage, "shop", "/a").await? == "/a version 1\n");
     ensure!(page(&stage, "blog", "/a").await? == "/a version 0\n");

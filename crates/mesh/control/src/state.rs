@@ -5,7 +5,6 @@
 //! invalidation maps, floors and applied position change together (R15).
 
 mod acme;
-mod new_tags;
 mod admission;
 mod authorize;
 mod certificates;
@@ -17,6 +16,7 @@ mod functions;
 mod distributions;
 pub(crate) mod ordered_hosts;
 mod outcomes;
+mod outdated;
 mod owners;
 mod purges;
 mod shields;
@@ -64,7 +64,7 @@ use crate::stale_if_error::StaleIfError;
 use crate::times::Times;
 use crate::vault::Vault;
 
-pub use admission::Admission;
+pub use admission::{AddedPurge, Admission};
 pub use authorize::{Denial, require_mesh, require_right};
 pub use distributions::CacheShares;
 use distributions::Distributions;

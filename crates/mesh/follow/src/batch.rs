@@ -9,7 +9,7 @@ use std::iter::once;
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Admission, Command, CommandId, Envelope, Outcome, Refusal};
+use control::{AddedPurge, Admission, Command, CommandId, Envelope, Outcome, Refusal};
 use model::limits::{COMMAND_BYTES_MAX, COMMANDS_PER_ENTRY_MAX};
 use model::{LogPosition, Moment};
 use wire::codec;
@@ -89,14 +89,17 @@ fn fits(count: usize, bytes: usize) -> bool {
     count <= COMMANDS_PER_ENTRY_MAX && bytes <= COMMAND_BYTES_MAX
 }
 
-/// How many of `commands` fit into one entry: at least one.
+/// How many of `commands` fit into one entry: at least one. A command stays with the purges that the
+/// leader has added to it, unless they alone fill an entry (R34).
 fn fitting(commands: &[Admitted]) -> usize {
     let mut bytes = 0;
     let within = (1..).zip(commands).take_while(|(count, (command, _))| {
         bytes += size(command);
         fits(*count, bytes)
     });
-    within.count().max(1)
+    let count = within.count().max(1);
+    let is_boundary = |at: &usize| commands.get(*at).is_none_or(|(_, caller)| caller.is_some());
+    (1..=count).rfind(is_boundary).unwrap_or(count)
 }
 
 /// Answers the commands that the leader refuses. Returns the others, with those that it adds (R30).
@@ -117,11 +120,15 @@ fn admit(node: &Follow, commands: Vec<Decoded>) -> Vec<Admitted> {
     for (one, is_readable) in waiting.into_iter().zip(readable) {
         match is_readable.then(|| admissions.next()).flatten() {
             None => admitted.push((one.work.clone(), Some(one))),
-            Some((Admission::Accept(flushes), _)) => {
+            Some((Admission::Accept(purges), _)) => {
                 admitted.push((one.work.clone(), Some(one)));
-                admitted.extend(flushes.into_iter().map(|flush| {
-                    let id = CommandId::of_change(node.host.dice());
-                    (encode_envelope(id, None, &Command::Invalidate(flush)), None)
+                admitted.extend(purges.into_iter().map(|added| {
+                    let (id, purge) = match added {
+                        AddedPurge::Flush(purge) => (CommandId::of_change(node.host.dice()), purge),
+                        // It is listed and audited like an operator's.
+                        AddedPurge::Outdated(purge) => (CommandId(node.host.dice()), purge),
+                    };
+                    (encode_envelope(id, None, &Command::Invalidate(purge)), None)
                 }));
             }
             Some((Admission::Refuse(refusal), envelope)) => {
@@ -233,6 +240,21 @@ mod tests {
             [(most, 1, most), (most + 1, 1, most), (3, half, 2), (2, half + 1, 1), (2, 3 * half, 1)]
         {
             assert_eq!(fitting(&commands(count, bytes)), expected, "{count} of {bytes} bytes");
+        }
+    }
+
+    #[test]
+    fn a_command_stays_in_one_entry_with_its_added_purges() {
+        let queue = Batch::default();
+        let caller = || {
+            let mut brought = pin!(queue.bring(Bytes::new(), QUEUE_MAX, pending::<()>()));
+            assert!(brought.as_mut().now_or_never().is_none());
+            queue.next(size, fits).now_or_never().unwrap().pop()
+        };
+        let most = COMMANDS_PER_ENTRY_MAX;
+        for (second_at, expected) in [(most - 1, most - 1), (most, most), (most + 1, most)] {
+            let command = |at| (Bytes::new(), [0, second_at].contains(&at).then(caller).flatten());
+            assert_eq!(fitting(&Vec::from_iter((0..most + 2).map(command))), expected);
         }
     }
 

@@ -9,7 +9,7 @@ use model::{DistributionName, Invalidation, LogPosition, Member, Scope, WhenFenc
 
 use crate::command::{Command, Envelope, Refusal};
 use crate::quota::PurgeQuota;
-use crate::state::{State, new_tags};
+use crate::state::State;
 
 /// Bytes that the members of the roster may take in gossip's digest: 450 nodes with the longest
 /// names and IPv6 addresses. The rest of a message is for the former runs of restarted nodes.
@@ -19,9 +19,18 @@ const ROSTER_DIGEST_BYTES_MAX: usize = 52_200;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admission {
     /// It enters the log, followed by these purges, if any.
-    Accept(Vec<Invalidation>),
+    Accept(Vec<AddedPurge>),
     /// It does not enter the log.
     Refuse(Refusal),
+}
+
+/// A purge that the leader logs after a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AddedPurge {
+    /// It brings a distribution back within its quota.
+    Flush(Invalidation),
+    /// It covers the copies that the command's change of settings outdates.
+    Outdated(Invalidation),
 }
 
 impl State {
@@ -31,12 +40,8 @@ impl State {
         let purges = commands.iter().flat_map(|one| self.purges_of(one));
         let scopes: usize = purges.map(|purge| purge.scopes.len()).sum();
         let at = LogPosition::new(self.applied.epoch(), self.applied.index() + 1);
-        let mut sites = commands.iter().flat_map(|one| self.sites_of(one));
         let needs_preview = has_join
-            || sites.any(|site| {
-                new_tags::may_purge(site)
-                    || self.distribution(&site.name).is_some_and(|it| new_tags::may_purge(it))
-            })
+            || commands.iter().any(|one| !self.sites_of(one).is_empty())
             || quota.applies_at(self.epochs_total + scopes)
             || self.may_change_rights(commands);
         let mut preview = needs_preview.then(|| self.clone());
@@ -65,10 +70,11 @@ impl State {
     /// only once every member has it, so it must share none with other commands.
     pub fn waits_for_all_members(&self, envelope: &Envelope) -> bool {
         let is_in_mode = |name: &DistributionName| self.stale_if_error.has_site(name);
-        let mut written = self.sites_of(envelope).into_iter();
-        written.any(|site| {
-            site.purging.when_fenced == WhenFenced::StaleIfError || is_in_mode(&site.name)
-        }) || self.purges_of(envelope).into_iter().any(|purge| is_in_mode(&purge.distribution))
+        let changes = self.changes_of(envelope);
+        let mut written = changes.iter().filter_map(|it| it.document()?.as_distribution());
+        written.any(|site| site.purging.when_fenced == WhenFenced::StaleIfError)
+            || self.sites_of(envelope).iter().any(is_in_mode)
+            || self.purges_of(envelope).into_iter().any(|purge| is_in_mode(&purge.distribution))
     }
 
     /// Whether one of `commands` may change the rights or the quota that a later one needs.
@@ -114,18 +120,16 @@ impl State {
         }
         let purges = self.purges_of(envelope);
         let purged: Vec<_> = purges.iter().map(|purge| purge.distribution.clone()).collect();
-        let sites = self.sites_of(envelope).into_iter();
-        let untagged: Vec<_> = sites
-            .filter_map(|site| new_tags::purge(self.distribution(&site.name)?, site))
-            .collect();
-        Admission::Accept(match self.change(at, envelope) {
-            Ok(()) => purged
-                .iter()
-                .flat_map(|name| self.enforce(quota, at, name))
-                .chain(untagged)
-                .collect(),
-            Err(_) => Vec::new(),
-        })
+        let sites = self.sites_of(envelope);
+        let before = (!sites.is_empty())
+            .then(|| (self.clone(), Vec::from_iter(purges.into_iter().cloned())));
+        if self.change(at, envelope).is_err() {
+            return Admission::Accept(Vec::new());
+        }
+        let outdated = before.map(|(before, given)| self.purges_since(&before, &sites, &given));
+        let outdated = outdated.into_iter().flatten().map(AddedPurge::Outdated);
+        let flushes = purged.iter().flat_map(|name| self.enforce(quota, at, name));
+        Admission::Accept(outdated.chain(flushes.map(AddedPurge::Flush)).collect())
     }
 
     /// Drops the hard or the soft records of a distribution, the more numerous first, until it is

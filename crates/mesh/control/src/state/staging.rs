@@ -6,7 +6,7 @@ use model::Invalidation;
 use model::limits::management::{PARTS_KEPT, PARTS_MAX};
 use serde::{Deserialize, Serialize};
 
-use crate::command::{Actor, Batch, Command, CommandId, Envelope, Refusal};
+use crate::command::{Actor, Batch, Change, Command, CommandId, Envelope, Refusal};
 use crate::state::State;
 
 /// The parts of one batch.
@@ -67,15 +67,12 @@ impl State {
         }
     }
 
-    /// The sites that the command in `envelope` would write, outside of rollouts.
-    pub(super) fn sites_of<'a>(&'a self, envelope: &'a Envelope) -> Vec<&'a model::Distribution> {
-        let changes: Vec<_> = match &envelope.command {
-            Command::Apply(batch) => batch.changes.iter().collect(),
-            _ => {
-                self.parts_for(envelope).into_iter().flatten().flat_map(|it| &it.changes).collect()
-            }
-        };
-        changes.into_iter().filter_map(|it| Some(&**it.document()?.as_distribution()?)).collect()
+    /// The changes that the command in `envelope` would make, outside of rollouts.
+    pub(super) fn changes_of(&self, envelope: &Envelope) -> Vec<Change> {
+        match self.parts_for(envelope) {
+            Some(parts) => parts.iter().flat_map(|part| &part.changes).cloned().collect(),
+            None => envelope.command.changes(),
+        }
     }
 
     /// How many parts are stored for the senders that `selects` accepts.

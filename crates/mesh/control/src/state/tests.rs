@@ -5,6 +5,7 @@ mod batches;
 mod history;
 mod staging;
 mod tokens;
+mod outdated;
 mod owners;
 mod site_quotas;
 mod isolation;

@@ -22,8 +22,9 @@ fn urls(site: &str, urls: std::ops::Range<usize>, effect: Effect) -> Command {
     Command::Invalidate(Invalidation { distribution: site.parse().unwrap(), scopes, effect })
 }
 
-fn everything(site: &str, effect: Effect) -> Invalidation {
-    Invalidation { distribution: site.parse().unwrap(), scopes: vec![Scope::All], effect }
+fn everything(site: &str, effect: Effect) -> AddedPurge {
+    let distribution = site.parse().unwrap();
+    AddedPurge::Flush(Invalidation { distribution, scopes: vec![Scope::All], effect })
 }
 
 impl Log {
@@ -42,7 +43,8 @@ impl Log {
         };
         self.say(command).unwrap();
         let mut flushed = self.flushed();
-        for flush in flushes {
+        for added in flushes {
+            let AddedPurge::Flush(flush) = added else { panic!("{added:?}") };
             let (id, command) =
                 (CommandId::of_change(self.next.into()), Command::Invalidate(flush));
             self.state
@@ -104,7 +106,7 @@ fn a_repeated_or_refused_purge_flushes_nothing() {
 #[test]
 fn apply_reports_the_flushes_at_its_own_limits_and_no_purge_of_everything() {
     let mut log = with_sites(&["shop", "blog"]);
-    log.say(Command::Invalidate(everything("shop", Effect::Hard))).unwrap();
+    log.say(purge("/*")).unwrap();
     assert_eq!(log.flushed(), []);
 
     let marks: Vec<u64> = (1..EPOCHS_MAX as u64).collect();

@@ -114,7 +114,7 @@ impl Log {
     }
 }
 
-fn envelope(id: u64, sender: &str, command: Command) -> Envelope {
+pub(super) fn envelope(id: u64, sender: &str, command: Command) -> Envelope {
     let token = (sender != MESH).then(|| SECRET.digest());
     Envelope { id: CommandId(id.into()), actor: Some(Actor { token, ..actor(sender) }), command }
 }
@@ -296,23 +296,6 @@ fn only_the_operator_lets_a_site_share_the_limit_of_another() {
         log.submit("b", limited("b", 1)).unwrap();
         log.submit(MESH, limited("b", 8)).unwrap();
         log.submit("b", limited("b", 8)).unwrap();
-    }
-}
-
-#[test]
-fn new_tag_purges_the_copies_that_lack_it() {
-    let mut log = two_sites(true);
-    for (rule, expected) in [
-        (json!({ "tags": ["pages"] }), Some(Scope::All)),
-        (json!({ "tags": ["pages"], "default_ttl_seconds": 5 }), None),
-        (json!({ "tags": ["news"], "path_pattern": "/news/a*" }), Scope::parse("/news/*").ok()),
-    ] {
-        let command = write([site_with("a", json!({ "origin_responses": [rule] }))]);
-        let commands = [envelope(log.next, "a", command.clone())];
-        let admitted = log.state.admit(&commands, PurgeQuota::default());
-        let [Admission::Accept(purges)] = &admitted[..] else { panic!("{admitted:?}") };
-        assert_eq!(purges.first().map(|purge| purge.scopes[0].clone()), expected);
-        log.submit("a", command).unwrap();
     }
 }
 
