@@ -32,6 +32,9 @@ pub enum Validity {
     /// A soft purge covers it, which was noticed this long ago: it has been stale at least since
     /// then.
     Softened(Duration),
+    /// The same, and the site's settings have changed since it was fetched. It may be from another
+    /// origin, so only a failure allows serving it stale.
+    Outdated(Duration),
     /// This node may have missed a purge that covers it: it must be revalidated before it is
     /// served.
     Unproven,
@@ -150,7 +153,7 @@ pub fn may_serve_on_error(stored: Stored<'_>) -> bool {
     let Stored { terms, age, validity, .. } = stored;
     let is_fresh = match validity {
         Validity::Sound => !terms.no_cache && terms.is_fresh_at(age),
-        Validity::Softened(_) => false,
+        Validity::Softened(_) | Validity::Outdated(_) => false,
         Validity::Unproven => return false,
     };
     is_fresh || is_within(terms.stale_if_error, staleness(stored))
@@ -173,7 +176,7 @@ fn objection(request: &RequestDirectives, stored: Stored<'_>) -> Option<Why> {
     if !terms.is_fresh_at(age) {
         return Some(Why::Stale);
     }
-    if let Validity::Softened(_) = validity {
+    if let Validity::Softened(_) | Validity::Outdated(_) = validity {
         return Some(Why::Softened);
     }
     if request.no_cache {
@@ -193,7 +196,10 @@ fn is_too_old(request: &RequestDirectives, age: Duration) -> bool {
 
 /// Whether the origin or the viewer allows serving the stale copy (RFC 9111 §4.2.4).
 fn may_serve_stale(request: &RequestDirectives, stored: Stored<'_>) -> bool {
-    let Stored { terms, age, .. } = stored;
+    let Stored { terms, age, validity, .. } = stored;
+    if let Validity::Outdated(_) = validity {
+        return false;
+    }
     if request.no_cache || request.min_fresh.is_some() || is_too_old(request, age) {
         return false;
     }
@@ -209,7 +215,7 @@ fn staleness(stored: Stored<'_>) -> Duration {
     let by_age = stored.age.saturating_sub(stored.terms.lifetime);
     match stored.validity {
         Validity::Sound | Validity::Unproven => by_age,
-        Validity::Softened(since) => by_age.max(since),
+        Validity::Softened(since) | Validity::Outdated(since) => by_age.max(since),
     }
 }
 

@@ -28,9 +28,8 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::redirect::RedirectTarget;
-use model::{Distribution, Fields, LogPosition, Moment, Origin, Tier};
+use model::{Fields, LogPosition, Moment, Origin, Tier};
 use policy::Behalf;
-use policy::origin_response::Rules;
 use ports::account::Source;
 use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
@@ -81,7 +80,7 @@ pub(crate) async fn ask(
     outgoing.demand = fill.map(|fill| FillDemand { fill: fill.clone(), own_readers });
     // Rule R1: this is read before the request is sent, so a purge that is applied meanwhile covers
     // the response.
-    let (as_of, newer_site) = position_and_newer_site(world, request);
+    let as_of = position(world, request);
     let requested_at = world.host.now();
     let failure = |error| failure_for(request, error);
     let (answer, mut selecting) = match request.target() {
@@ -94,10 +93,6 @@ pub(crate) async fn ask(
     };
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
-    if let Some(site) = newer_site {
-        let rules = Rules { all: &site.origin_responses, ..request.resolved.origin_rules() };
-        rules.add_tags(head.status, &mut head.headers);
-    }
     if let Some(list) = &request.headers.metadata.source_tags {
         caching::add_tag_list(&mut head.headers, list);
     }
@@ -129,18 +124,14 @@ pub(crate) async fn ask(
     Ok(answered)
 }
 
-/// The log position, and the site if its `origin_responses` have changed while `request` waited.
-/// The purge that comes with a new tag does not cover this response, so it must get the tag.
-fn position_and_newer_site(
-    world: &World,
-    request: &CacheRequest,
-) -> (LogPosition, Option<Arc<Distribution>>) {
+/// The log position that the response to `request` will reflect. If it is fetched by settings that
+/// have changed meanwhile, the purge that came with the change must cover it (R34).
+fn position(world: &World, request: &CacheRequest) -> LogPosition {
     let state = world.ledger.state();
-    let own = &request.resolved.distribution;
-    let differs = |it: &&Arc<Distribution>| {
-        !Arc::ptr_eq(it, own) && it.origin_responses != own.origin_responses
-    };
-    (state.applied(), state.distribution(&own.name).filter(differs).cloned())
+    match state.is_outdated(&request.resolved.distribution) {
+        true => state.applied().min(request.since),
+        false => state.applied(),
+    }
 }
 
 /// What the origin is asked first if `request` is a miss.

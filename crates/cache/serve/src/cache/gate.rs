@@ -15,6 +15,7 @@ mod softened;
 use std::sync::Arc;
 use std::time::Duration;
 
+use caching::Validity;
 use control::PurgeStatus;
 use http::header::AGE;
 use model::limits::{CONFIRM, UNHEARD_MAX};
@@ -41,8 +42,8 @@ const EXCUSE_MIN: Duration = Duration::from_secs(2);
 pub(crate) enum Gate {
     /// Serve it: no purge covers it.
     Serve(ServePermit),
-    /// Serve it as stale: a soft purge covers it, which was noticed this long ago.
-    Softened(ServePermit, Duration),
+    /// Serve it as stale: a soft purge covers it.
+    Softened(ServePermit, Validity),
     /// Ask the origin before serving it: a purge that this node does not know may cover it.
     Unproven,
     /// Never serve it again: a purge covers it.
@@ -198,7 +199,7 @@ impl<'a> Judge<'a> {
         let permit = self.permit(self.applied().max(copy.object.head.as_of), proof);
         match status {
             PurgeStatus::None | PurgeStatus::Hard => Gate::Serve(permit),
-            PurgeStatus::Soft => Gate::Softened(permit, self.now.since(self.softened_since(copy))),
+            PurgeStatus::Soft => Gate::Softened(permit, self.softened(copy)),
         }
     }
 
@@ -468,7 +469,8 @@ impl<'a> Judge<'a> {
 
     /// Whether a response that reflects `as_of`, and was made at `born_at`, may be stored: no known
     /// purge, not even a tentative one, has removed it. One that `is_stale` under a soft purge may
-    /// not either, since its time for that would begin again here.
+    /// not either, since its time for that would begin again here. Nor may one that this request
+    /// would store by outdated settings (R34).
     pub(crate) fn lets_keep(
         &self,
         as_of: LogPosition,
@@ -478,6 +480,8 @@ impl<'a> Judge<'a> {
     ) -> bool {
         let status = self.request.purge_status(&self.known.state, tags, as_of);
         let tentative = self.request.tentative_status(&self.known.tentative, tags, born_at);
-        status.max(tentative) != PurgeStatus::Hard && (!is_stale || status == PurgeStatus::None)
+        status.max(tentative) != PurgeStatus::Hard
+            && (!is_stale || status == PurgeStatus::None)
+            && !self.known.state.is_outdated(&self.request.resolved.distribution)
     }
 }

@@ -101,7 +101,7 @@ impl Found {
         let facts = self.facts_for_serving(now)?;
         let has_validator = match facts.validity {
             Validity::Sound => headers.has_any(&VALIDATORS),
-            Validity::Softened(_) | Validity::Unproven => {
+            Validity::Softened(_) | Validity::Outdated(_) | Validity::Unproven => {
                 !Validators::strong(&headers.unpack()).is_none()
             }
         };
@@ -113,7 +113,7 @@ impl Found {
         let copy = self.copy()?;
         let validity = match self.gate {
             Gate::Serve(_) => Validity::Sound,
-            Gate::Softened(_, since) => Validity::Softened(since),
+            Gate::Softened(_, validity) => validity,
             Gate::Unproven => Validity::Unproven,
             Gate::Old => return None,
         };

@@ -14,6 +14,7 @@ mod purge;
 mod churn;
 mod tags;
 mod softened;
+mod settings;
 mod aged;
 mod fenced;
 mod confirmed;

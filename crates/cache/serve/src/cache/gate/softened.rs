@@ -2,15 +2,28 @@
 
 use std::time::Duration;
 
+use caching::Validity;
 use model::{LogPosition, Moment};
 use ports::CachedResponse;
 
 use super::Judge;
 
 impl Judge<'_> {
+    /// The validity of a `copy` that a soft purge covers. The log does not say whether that came
+    /// with a change of settings, so any change since the fetch counts (R34).
+    pub(super) fn softened(&self, copy: &CachedResponse) -> Validity {
+        let since = self.now.since(self.softened_since(copy));
+        let site = &self.request.resolved.distribution;
+        let changed_at = self.known.state.settings_changed_at(site, self.request.behavior());
+        match copy.object.head.as_of < changed_at {
+            true => Validity::Outdated(since),
+            false => Validity::Softened(since),
+        }
+    }
+
     /// Since when a soft purge has made `copy` stale. One from a disk has forgotten that, so it is
     /// the time at which this node applied the purge, or else that at which the copy was made.
-    pub(super) fn softened_since(&self, copy: &CachedResponse) -> Moment {
+    fn softened_since(&self, copy: &CachedResponse) -> Moment {
         if !copy.is_restored() {
             return copy.softened_since(self.now);
         }
