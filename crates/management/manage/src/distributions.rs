@@ -83,11 +83,11 @@ impl Session {
         let changes = Site { definitions, distributions }.changes(&known);
         let paths: Vec<_> = resource::paths(changes.iter().map(|one| one.key().kind())).collect();
         let changes = paths.into_iter().map(|path| path + ".").zip(changes).collect();
-        let ResourcesReceipt { changes, warnings, receipt, .. } =
+        let ResourcesReceipt { changes, outdated, warnings, receipt, .. } =
             self.apply(changes, &[], query.dry_run, &options).await?;
         let changes = changes.into_iter().filter(|one| one.kind == Kind::Distribution);
         let changes = changes.map(|one| (one.name, one.change)).collect();
-        Ok(DistributionsReceipt { changes, warnings, receipt })
+        Ok(DistributionsReceipt { changes, outdated, warnings, receipt })
     }
 
     /// Creates or replaces a distribution.
@@ -98,9 +98,9 @@ impl Session {
     ) -> Result<DistributionReceipt, Error> {
         let options = WriteOptions::of(query.wait())?;
         let changes = vec![(String::new(), Change::put(distribution))];
-        let ResourcesReceipt { changes, warnings, receipt, .. } =
+        let ResourcesReceipt { changes, outdated, warnings, receipt, .. } =
             self.apply(changes, &[], query.dry_run, &options).await?;
-        Ok(DistributionReceipt { change: changes[0].change, warnings, receipt })
+        Ok(DistributionReceipt { change: changes[0].change, outdated, warnings, receipt })
     }
 
     /// Deletes a distribution, and everything cached for it.
@@ -111,7 +111,12 @@ impl Session {
     ) -> Result<DistributionReceipt, Error> {
         let change = Change::delete((&name).into());
         let receipt = Some(self.commit(vec![change], &WriteOptions::of(query)?).await?);
-        Ok(DistributionReceipt { change: view::Change::Deleted, warnings: Vec::new(), receipt })
+        Ok(DistributionReceipt {
+            change: view::Change::Deleted,
+            outdated: Vec::new(),
+            warnings: Vec::new(),
+            receipt,
+        })
     }
 
     /// Deletes a definition, and by default waits until that is fenced.

@@ -13,8 +13,8 @@ use crate::error::Error;
 use crate::options::WriteOptions;
 use crate::session::Session;
 use crate::view::{
-    self, ChangeQuery, ChangedResource, PlannedChange, Receipt, Resource, ResourceChange,
-    Resources, ResourcesReceipt, ResourcesRequest,
+    self, ChangeQuery, ChangedResource, OutdatedCopies, PlannedChange, Receipt, Resource,
+    ResourceChange, Resources, ResourcesReceipt, ResourcesRequest,
 };
 use crate::{difference, dns, purges};
 
@@ -164,9 +164,15 @@ impl Session {
             Kind::POLICIES.contains(&document.kind())
                 || document.as_distribution().is_some_and(|one| one.names_policies())
         });
-        if dry_run || has_policies {
+        let sites = state.sites_changed_by(&batch.changes);
+        if dry_run || has_policies || sites.iter().any(|name| state.distribution(name).is_some()) {
             match state.preview(&batch) {
-                Ok(after) => check_resolved(&state, &after)?,
+                Ok(after) => {
+                    check_resolved(&state, &after)?;
+                    // The leader finds the same, and logs them.
+                    let purges = after.purges_since(&state, &sites, &batch.purges);
+                    result.outdated = purges.into_iter().map(OutdatedCopies::of).collect();
+                }
                 Err(refusal) if dry_run => return Err(self.redact(refusal.into())),
                 // The log decides: this may be the retry of a write that has taken effect.
                 Err(_) => {}

@@ -10,7 +10,7 @@ use model::Definitions;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Receipt;
+use super::{OutdatedCopies, Receipt};
 
 /// Every site of the mesh.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -64,6 +64,9 @@ pub struct DistributionsRequest {
 pub struct DistributionsReceipt {
     /// For the name of each, the difference to what this node knew before.
     pub changes: BTreeMap<String, Change>,
+    /// The copies that the new settings outdate, which are purged in the same log entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<OutdatedCopies>,
     /// Settings that do not do what they say, each with its key, the reason and what to write.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -77,6 +80,9 @@ pub struct DistributionsReceipt {
 pub struct DistributionReceipt {
     /// The difference to what this node knew before.
     pub change: Change,
+    /// The copies that the new settings outdate, which are purged in the same log entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<OutdatedCopies>,
     /// Settings that do not do what they say, each with its key, the reason and what to write.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

@@ -1,9 +1,10 @@
 //! Resources of any kind, and changes to them.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
-use model::DistributionName;
 use model::resource::{self, Key, Kind, ResourceTags, Version};
+use model::{DistributionName, Effect, Invalidation, Scope};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -112,12 +113,27 @@ pub struct ResourcesReceipt {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub purged: BTreeSet<DistributionName>,
+    /// The copies that the new settings outdate, which are purged in the same log entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<OutdatedCopies>,
     /// Settings that do not do what they say, each with its key, the reason and what to write.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// The command's receipt; missing after a dry run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub receipt: Option<Receipt>,
+}
+
+/// A purge that goes with a change of settings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OutdatedCopies {
+    /// The site.
+    pub distribution: String,
+    /// `hard`: copies are removed. `soft`: they are marked stale.
+    pub effect: Effect,
+    /// What it covers.
+    #[schema(examples(json!(["/api/*"])))]
+    pub scopes: Vec<String>,
 }
 
 /// What happens to one resource.
@@ -129,6 +145,22 @@ pub struct ChangedResource {
     pub name: String,
     /// The difference to what this node knew before.
     pub change: Change,
+}
+
+impl OutdatedCopies {
+    pub(crate) fn of(
+        Invalidation { distribution, scopes, effect }: Invalidation,
+    ) -> OutdatedCopies {
+        let scopes = scopes.iter().map(Scope::to_string).collect();
+        OutdatedCopies { distribution: distribution.to_string(), effect, scopes }
+    }
+}
+
+impl fmt::Display for OutdatedCopies {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let OutdatedCopies { distribution, effect, scopes } = self;
+        write!(f, "site {distribution}: {effect} purge of {}", scopes.join(", "))
+    }
 }
 
 impl Resource {

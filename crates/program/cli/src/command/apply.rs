@@ -19,10 +19,9 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::LocalBoxFuture;
 use http::Method;
-use manage::view::{Candidate, Change, ResourcesReceipt, ResourcesRequest};
+use manage::view::{Candidate, Change, ResourcesRequest};
 use model::Distribution;
 use model::resource::Key;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use sitefile::Site;
 use terminal::output;
@@ -45,7 +44,7 @@ const OLD_CONTENT: &str = "serve old content";
 
 /// Create or replace the sites in files: all of them, or none if one is wrong.
 ///
-/// Prints what changes, and warns of settings that have no effect. What is not in the files stays
+/// Prints what changes and which copies that purges, and warns of settings that have no effect. What is not in the files stays
 /// as it is, unless --prune is given. For a site with https = true, it waits for the certificates, and
 /// exits with 2 if one cannot be ordered. For a site with `dns`, it shows the records that would be
 /// replaced, and exits with 2 unless you agree.
@@ -247,8 +246,9 @@ async fn apply(
         match written.is_earlier {
             true => report.leave_unchanged(),
             false => {
-                report.purged =
-                    ResourcesReceipt::deserialize(written.answer).unwrap_or_default().purged
+                // The answers of both routes have these keys, unless they are empty.
+                report.purged = from_value(&written.answer["purged"]).unwrap_or_default();
+                report.outdated = from_value(&written.answer["outdated"]).unwrap_or_default();
             }
         }
     } else if !purge.is_empty() {

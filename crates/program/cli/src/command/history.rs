@@ -169,6 +169,7 @@ fn report(
         warnings::print(&result.warnings);
     }
     text.extend(result.purged.iter().map(|name| format!("site {name} purged\n")));
+    text.extend(result.outdated.iter().map(|purge| format!("{purge}\n")));
     let end = if result.receipt.is_none() { "dry run: nothing was written\n" } else { "" };
     globals.show(&written.answer, || text + end)
 }

@@ -247,6 +247,9 @@ class Editing {
           "good",
           `Written, and ${result.receipt.level} on ${result.receipt.applied.length} node(s).`,
         ),
+        result.outdated?.map(({ distribution, effect, scopes }) =>
+          notice("good", `Site ${distribution}: ${effect} purge of ${scopes.join(", ")}`),
+        ),
         result.warnings?.map((warning) => notice("warning", warning)),
       );
   }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use manage::difference;
-use manage::view::Change;
+use manage::view::{Change, OutdatedCopies};
 use model::resource::{Document, Kind};
 use model::sort::CollectTree;
 use model::{Definitions, Distribution, DistributionName};
@@ -39,6 +39,8 @@ pub(super) struct Report {
     kept: Vec<String>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) purged: BTreeSet<DistributionName>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) outdated: Vec<OutdatedCopies>,
     dry_run: bool,
     /// With `--rehearse` or `--rollout`. Then the changes are those of the candidate.
     #[serde(flatten)]
@@ -134,6 +136,7 @@ impl fmt::Display for Report {
             differences.iter().try_for_each(|line| writeln!(f, "  {}", inline(line)))?;
         }
         self.purged.iter().try_for_each(|name| writeln!(f, "site {name} purged"))?;
+        self.outdated.iter().try_for_each(|purge| writeln!(f, "{purge}"))?;
         if !self.kept.is_empty() {
             let text = format!("not in the files, but in use: {}", self.kept.join(", "));
             writeln!(f, "{}", paint(DIM, text))?;
