@@ -21,6 +21,7 @@ mod keys;
 mod named_policies;
 mod tokens;
 mod history;
+mod settings;
 mod foreign_text;
 mod site_directories;
 mod functions;

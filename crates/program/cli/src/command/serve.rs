@@ -11,6 +11,7 @@ mod flags;
 mod record;
 mod application;
 mod site;
+mod local_origin;
 mod https;
 mod domains;
 mod hints;
@@ -175,13 +176,16 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         let drops_folder = arguments.origin.is_some() && given.local_origin.is_none();
         flags::save(given, drops_folder, &data_dir)
     };
+    let earlier = local_origin::saved(&data_dir);
     let saved = save().or_else(|error| last.restore(&data_dir).and(Err(error)))?;
+    let has_moved =
+        earlier.zip(local_origin::saved(&data_dir)).is_some_and(|(old, new)| old != new);
     let mut is_ready = false;
     let guide = |config: &Config| {
         setup::check_region(config, arguments.region.as_ref());
         site::Guide::of(config, setup, arguments.origin, arguments.authority)
     };
-    let ended = run_guided(saved.arguments.clone(), guide, backup, &mut is_ready).await;
+    let ended = run_guided(saved.arguments.clone(), guide, backup, has_moved, &mut is_ready).await;
     // A port that is taken, say, must not break the next start.
     if ended.as_ref().is_err_and(|error| !is_ready && !restart::is_asked(error))
         && let Err(error) = saved.undo(&data_dir).and_then(|()| last.restore(&data_dir))
@@ -191,11 +195,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     ended
 }
 
-/// Runs the node, and beside it the guide once it is ready.
+/// Runs the node, and beside it the guide once it is ready. `has_moved` says that the site has
+/// another folder or socket.
 async fn run_guided(
     arguments: run_node::Arguments,
     guide: impl FnOnce(&Config) -> site::Guide,
     backup: Option<FromBackup>,
+    has_moved: bool,
     is_ready: &mut bool,
 ) -> anyhow::Result<()> {
     let config = Config::load(arguments)?;
@@ -204,6 +210,9 @@ async fn run_guided(
     let guided = async {
         guide.wait_until_ready().await;
         *is_ready = true;
+        if has_moved {
+            local_origin::purge(&guide.client).await;
+        }
         guide.run(backup).await?;
         pending().await
     };

@@ -34,7 +34,7 @@ use node::config::{Config, FirstSite};
 pub(super) const NAME: &str = "site";
 const LOCAL: &str = "local://site";
 const TARGET: &str = "/v1/distributions/site";
-const DEADLINE: Duration = Duration::from_secs(15);
+pub(super) const DEADLINE: Duration = Duration::from_secs(15);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// When a node that is not ready says why.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -64,7 +64,7 @@ pub(super) struct Guide {
     http: SocketAddr,
     https: Option<Https>,
     admin: SocketAddr,
-    client: Admin,
+    pub(super) client: Admin,
     node: NodeName,
     data_dir: PathBuf,
     setup: Setup,
