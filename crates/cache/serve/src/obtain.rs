@@ -15,8 +15,7 @@ use std::time::Duration;
 
 use caching::{Plan, RequestDirectives, Why};
 use futures_util::future::BoxFuture;
-use model::CacheKey;
-use model::limits::origins::RELOAD_WINDOW;
+use model::{CacheKey, Moment};
 use ports::Account;
 use ports::account::{StateLog, Verdict};
 use wire::exchange::{AcceptStale, Mode};
@@ -31,7 +30,6 @@ use crate::fill::{share, uncacheable};
 use crate::limits;
 use crate::race::within;
 use crate::representation::{Form, Representation};
-use crate::route::Route;
 use crate::shares::Share;
 use crate::slice::{self, excerpt};
 use crate::states::{State, Transitions};
@@ -149,6 +147,7 @@ pub(crate) async fn run(
                 within(&*cx.enter(State::Compare).world.host, timeout, result).await;
                 Step::Retry(RetryReason::CacheChanged)
             }
+            Step::Throttle(until) => Box::pin(cx.enter(State::Throttle).throttle(until)).await,
             Step::Join { reader, may_read } => {
                 Box::pin(cx.enter(State::Join).join(reader, may_read)).await
             }
@@ -167,6 +166,7 @@ enum Step {
     Load,
     Miss,
     Compare(BoxFuture<'static, ()>, Duration),
+    Throttle(Moment),
     Join { reader: Reader, may_read: bool },
     Lead(Lead, Option<Share>),
     Slice(Representation),
@@ -179,6 +179,16 @@ enum Step {
 impl Step {
     fn serve(response: Representation) -> Step {
         if response.is_sliced() { Step::Slice(response) } else { Step::Serve(response) }
+    }
+}
+
+impl From<NoFill> for Step {
+    fn from(reason: NoFill) -> Step {
+        match reason {
+            NoFill::TooEarly(reader) => Step::Join { reader, may_read: false },
+            NoFill::Throttled(until) => Step::Throttle(until),
+            NoFill::Retry(reason) => Step::Retry(reason),
+        }
     }
 }
 
@@ -214,14 +224,11 @@ impl Context<'_> {
         let now = world.host.now();
         let stored = found.facts(now);
         attempt.is_reload = caching::is_reload(&request.directives(), stored);
-        let is_limited = attempt.is_reload && {
-            let key = (found.key, Route::plan(world, request).rank());
-            let reloads = &world.fills.marks.reloads;
-            !reloads
-                .update(key, now, RELOAD_WINDOW, |it| it.copied().unwrap_or_default().and_one(now))
-        };
+        attempt.is_limited =
+            attempt.is_reload && (attempt.is_limited || reload::is_limited(world, request, found));
+        let has_waited = reload::has_waited_enough(request, found, attempt, now);
         let mut directives =
-            if is_limited { RequestDirectives::default() } else { request.directives() };
+            if has_waited { RequestDirectives::default() } else { request.directives() };
         // What a peer gets, it shares with other viewers.
         directives.max_stale.take_if(|_| !request.purpose.is_for_viewer());
         let verdict = match caching::plan(&directives, stored) {
@@ -249,7 +256,7 @@ impl Context<'_> {
         let step = self.serve_copy(verdict);
         let moved = (self.attempt.moves > 0).then_some("previous-owner");
         self.account.detail =
-            self.account.detail.or(is_limited.then_some("reload-limit")).or(moved);
+            self.account.detail.or(has_waited.then_some("reload-limit")).or(moved);
         step
     }
 
@@ -276,6 +283,9 @@ impl Context<'_> {
             return Err(CacheError::OnlyIfCached);
         }
         limits::check_miss(world, request.miss_limits.as_ref(), account)?;
+        if attempt.shares_reload() {
+            return Box::pin(self.share_reload()).await;
+        }
         let is_uncacheable = uncacheable::is_known(world, request, found.key);
         if skips_fill(request, || is_uncacheable) {
             return Ok(Step::Pass);
@@ -294,8 +304,7 @@ impl Context<'_> {
         Ok(match collapse::join(world, request, found, attempt, hedge_id) {
             Ok(Collapsed::Join(reader)) => Step::Join { reader, may_read: true },
             Ok(Collapsed::Lead(lead)) => Step::Lead(lead, share),
-            Err(NoFill::TooEarly(reader)) => Step::Join { reader, may_read: false },
-            Err(NoFill::Retry(reason)) => Step::Retry(reason),
+            Err(reason) => reason.into(),
         })
     }
 

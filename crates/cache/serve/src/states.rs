@@ -23,9 +23,11 @@ states! {
     /// It waits for a disk.
     Load => Lookup | Slice;
     /// It meets the limits on misses, and looks for a fill. A slice may be part of a download.
-    Miss => Compare | Join | Lead | Retry | Serve | Pass | Fail;
+    Miss => Compare | Throttle | Join | Lead | Retry | Serve | Pass | Fail;
     /// It waits to learn whether its cookie or its headers make a difference.
     Compare => Retry;
+    /// It is a reload beyond the rate limit, and waits until the next revalidation may begin.
+    Throttle => Lookup;
     /// It waits for the head of another request's fill.
     Join => Slice | Retry | Serve | Fail;
     /// It starts a fill, and waits for its head.

@@ -284,7 +284,12 @@ impl Lab {
 
     /// Moves the clock by `seconds`.
     pub fn wait(&self, seconds: u64) {
-        self.desk.pass(Duration::from_secs(seconds));
+        self.pass(Duration::from_secs(seconds));
+    }
+
+    /// The same for any `time`.
+    pub fn pass(&self, time: Duration) {
+        self.desk.pass(time);
     }
 
     /// Runs `action`, and returns the computations that nodes have begun in it, without running them.

@@ -84,8 +84,8 @@ pub const PEER_WAITERS_MAX: u64 = 2_560;
 pub const VIEWER_WAIT_MIN: Duration = Duration::from_secs(2);
 /// Waiters of a fetch that ended in a 5xx for each further fetch that they may start.
 pub const WAITERS_PER_RETRY: usize = 10;
-/// How often viewers' `Cache-Control` is obeyed for one object within [`RELOAD_WINDOW`]: more than
-/// a person can reload, and little for any origin.
+/// The origin requests that reloads cause for one object within [`RELOAD_WINDOW`]. Further reloads
+/// share them.
 pub const RELOADS_MAX: usize = 10;
 /// The window in which reloads are counted.
 pub const RELOAD_WINDOW: Duration = Duration::from_secs(1);

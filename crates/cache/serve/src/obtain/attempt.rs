@@ -3,6 +3,7 @@
 use std::mem;
 use std::sync::Arc;
 
+use model::Moment;
 use model::limits::RESTARTS_MAX;
 use wire::exchange::{Failure, Mode};
 
@@ -26,6 +27,10 @@ pub(super) struct Attempt {
     pub(super) has_compared: bool,
     /// Whether only its directives have kept it from the copy that it found last.
     pub(super) is_reload: bool,
+    /// Whether it is a reload beyond the rate limit.
+    pub(super) is_limited: bool,
+    /// Until when that limit has last held it.
+    pub(super) throttled_until: Option<Moment>,
     /// Whether it has waited for a response that was not for it.
     pub(super) has_waited_in_vain: bool,
 }
@@ -83,6 +88,17 @@ impl Attempt {
     /// Whether it has waited for a fill that ended in a 5xx.
     pub(super) fn has_seen_error(&self) -> bool {
         matches!(self.coalescing, Coalescing::AfterError(_))
+    }
+
+    /// Whether it is a reload that waits for a revalidation for all. It stops that once these have
+    /// brought an error, or responses that cannot be shared.
+    pub(super) fn shares_reload(&self) -> bool {
+        self.is_limited
+            && match self.coalescing {
+                Coalescing::Allowed => true,
+                Coalescing::Alone => !self.has_waited_in_vain,
+                Coalescing::AfterError(_) => false,
+            }
     }
 
     pub(super) fn after(

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use caching::slot::Accepted;
 use model::limits::HIT_FOR_MISS;
-use model::{CacheKey, RequestHeaders, Tier};
+use model::{CacheKey, Moment, RequestHeaders, Tier};
 use wire::exchange::Failure;
 
 use super::attempt::{Attempt, Coalescing, RetryReason};
-use super::original;
+use super::{original, reload};
 use crate::buffer::FillBuffer;
 use crate::buffer::reader::Reader;
 use crate::cache::gate::Judge;
@@ -26,6 +26,8 @@ use crate::world::fills::FillKey;
 pub(super) enum NoFill {
     /// This one began too early to answer it. The next one answers all who wait for it (rule R4).
     TooEarly(Reader),
+    /// None is running, and the rate limit on reloads allows none before this time.
+    Throttled(Moment),
     Retry(RetryReason),
 }
 
@@ -50,7 +52,7 @@ pub(super) fn join(
         |id| world.fills.marks.hedged.add((request.key, id), (), world.host.now(), HIT_FOR_MISS);
     let hedge_id = hedge_id.filter(|_| wanted.key.tier == Tier::Shield);
     let is_first = || if hedge_id.is_none_or(is_new) { Ok(()) } else { fail(Failure::Duplicate) };
-    if let Coalescing::Alone = coalescing {
+    if matches!(coalescing, Coalescing::Alone) && !attempt.shares_reload() {
         return is_first().map(|()| Collapsed::Lead(wanted.lead_alone(world)));
     }
     let judge = Judge::new(world, request);
@@ -67,6 +69,8 @@ pub(super) fn join(
             Err(NoFill::Retry(RetryReason::CacheChanged))
         } else if matches!(coalescing, Coalescing::AfterError(error) if !error.take_retry()) {
             fail(Failure::ServerError)
+        } else if attempt.shares_reload() {
+            reload::count_shared(world, request, found).map_err(NoFill::Throttled)
         } else {
             is_first()
         }
@@ -95,16 +99,20 @@ pub(super) fn start(
 /// Updates a stale copy in the background, unless that is in progress already (RFC 5861 §3).
 pub(super) fn refresh(world: &Arc<World>, request: &CacheRequest, found: &Found) {
     let Ok(share) = share::spare(world, request) else { return };
-    let Some(copy) = found.copy() else { return };
-    let head = copy.object.head.unpacked();
-    let selectors = caching::selectors(&head.headers).into_fields();
-    let plain = request.selecting_only(&selectors).without_credentials_for(&head);
-    let request =
-        CacheRequest { purpose: Purpose::Refresh, interim: None, hedge_id: None, ..plain };
+    let Some(plain) = for_all(request, found) else { return };
+    let request = CacheRequest { purpose: Purpose::Refresh, ..plain };
     if let Ok(Collapsed::Lead(lead)) = join(world, &request, found, &Attempt::default(), None) {
         let resources = Resources { share, ..Resources::default() };
         start(world, Box::new(request), lead, found, None, resources);
     }
+}
+
+/// The request that updates the copy that was `found`, for all who get that copy.
+pub(super) fn for_all(request: &CacheRequest, found: &Found) -> Option<CacheRequest> {
+    let head = found.copy()?.object.head.unpacked();
+    let selectors = caching::selectors(&head.headers).into_fields();
+    let plain = request.selecting_only(&selectors).without_credentials_for(&head);
+    Some(CacheRequest { interim: None, hedge_id: None, ..plain })
 }
 
 /// A fill that began before the resource was known to have variants, or for another

@@ -1,26 +1,125 @@
-//! A reload of a fresh copy does not wait long for the origin: a viewer's directives are advisory
-//! (RFC 9111 §5.2.1). It gets the copy, and the fill goes on for the cache.
+//! Reloads: requests that only their directives keep from a copy. They get the current version.
+//!
+//! Those beyond the rate limit share one revalidation: the running one, or else the next. Only if
+//! the origin fails or stays silent do they get the copy, since a viewer's directives are advisory
+//! (RFC 9111 §5.2.1). The fill then goes on for the cache.
 
 use std::pin::pin;
 use std::time::Duration;
 
 use caching::{Plan, RequestDirectives};
+use flow::Reloads;
 use futures_util::future::{Either, select};
+use http::HeaderValue;
+use http::header::CACHE_CONTROL;
+use model::Moment;
 use model::limits::CONFIRM;
-use ports::account::Verdict;
+use model::limits::origins::RELOAD_WINDOW;
+use ports::account::{Source, Verdict};
 use wire::exchange::AcceptStale;
 
-use super::{Context, Step, pending};
+use super::attempt::Attempt;
+use super::{Context, Step, collapse, pending};
 use crate::buffer::reader::Reader;
+use crate::buffer::{FillBuffer, FillHead};
 use crate::cache::gate;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheRequest, Consistency};
+use crate::failure::CacheError;
+use crate::fill::collapse::Collapsed;
+use crate::fill::{Resources, share};
+use crate::route::Route;
 use crate::world::World;
 
-/// Longer than most origins take, and shorter than people wait before they reload again.
-const RELOAD_TIMEOUT: Duration = Duration::from_secs(1);
+/// An origin that is silent for this long counts as failing. A far or busy one takes a second or two.
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// `Date` has whole seconds, so a new response may seem this old (RFC 9111 §4.2.3).
+const DATE_RESOLUTION: Duration = Duration::from_secs(1);
+
+/// Counts a reload, and returns whether it is beyond the rate limit. No other request can stand in
+/// for one that must go as it was sent.
+pub(super) fn is_limited(world: &World, request: &CacheRequest, found: &Found) -> bool {
+    !request.must_go_as_sent() && !count(world, request, found, Reloads::and_one)
+}
+
+/// Counts a shared revalidation, or returns when the rate limit allows the next.
+pub(super) fn count_shared(
+    world: &World,
+    request: &CacheRequest,
+    found: &Found,
+) -> Result<(), Moment> {
+    let mut next = Moment::START;
+    let is_counted = count(world, request, found, |reloads, now| {
+        next = reloads.next_shared;
+        reloads.and_shared(now)
+    });
+    if is_counted { Ok(()) } else { Err(next) }
+}
+
+/// Whether a throttled reload takes the copy: the revalidation that it has waited for has ended
+/// already, or none has succeeded in time.
+pub(super) fn has_waited_enough(
+    request: &CacheRequest,
+    found: &Found,
+    attempt: &Attempt,
+    now: Moment,
+) -> bool {
+    let Some(until) = attempt.throttled_until.filter(|_| attempt.is_reload) else { return false };
+    found.copy().is_some_and(|it| it.object.head.requested_at >= until)
+        || now.since(request.arrived_at) >= RELOAD_TIMEOUT
+}
+
+/// Whether a higher tier has answered another request's `fill` with a copy that it would have
+/// revalidated for `request`.
+pub(super) fn is_too_old(
+    world: &World,
+    request: &CacheRequest,
+    fill: &FillBuffer,
+    FillHead { head, source, .. }: &FillHead,
+) -> bool {
+    let age_max = |it: RequestDirectives| match it.max_age {
+        _ if it.no_cache => Duration::ZERO,
+        max_age => max_age.map_or(Duration::MAX, |it| it.duration()),
+    };
+    let accepted = age_max(request.directives());
+    let now = world.host.now();
+    *source != Source::Origin
+        && accepted < age_max(RequestDirectives::of_indexed(&fill.request_headers))
+        && head.age_at(now) > accepted.max(now.since(fill.began_at) + DATE_RESOLUTION)
+}
 
 impl Context<'_> {
+    /// Joins the revalidation for all reloads beyond the limit, and starts it if need be.
+    pub(super) async fn share_reload(&mut self) -> Result<Step, CacheError> {
+        let Context { world, request, found, attempt, .. } = &*self;
+        let share = share::of(world, request).await?;
+        let shared = collapse::for_all(request, found).map(|mut it| {
+            it.headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+            it
+        });
+        // The headers in which it differs may select another variant.
+        let shared = shared.filter(|it| lookup::find(world, it).key == found.key);
+        let shared = Box::new(shared.unwrap_or_else(|| CacheRequest::clone(request)));
+        let reader = match collapse::join(world, &shared, found, attempt, None) {
+            Ok(Collapsed::Join(reader)) => reader,
+            Ok(Collapsed::Lead(lead)) => {
+                let resources = Resources { share, log: self.fill_log(), ..Resources::default() };
+                collapse::start(world, shared, lead, found, None, resources)
+            }
+            Err(reason) => return Ok(reason.into()),
+        };
+        Ok(Step::Join { reader, may_read: true })
+    }
+
+    /// Waits until the next shared revalidation may begin.
+    pub(super) async fn throttle(&mut self, until: Moment) -> Step {
+        self.world.host.tick(until.since(self.world.host.now())).await;
+        self.attempt.throttled_until = Some(until);
+        self.found = lookup::find(self.world, &self.request);
+        Step::Lookup
+    }
+
     /// Waits for the head of the fill of `reader`, or else serves the fresh copy.
     pub(super) async fn copy_if_late(&mut self, reader: &Reader) -> Option<Step> {
         let Context { world, request, .. } = &*self;
@@ -42,6 +141,18 @@ impl Context<'_> {
         self.account.detail = Some("reload-timeout");
         Some(step)
     }
+}
+
+fn count(
+    world: &World,
+    request: &CacheRequest,
+    found: &Found,
+    add: impl FnOnce(Reloads, Moment) -> Option<Reloads>,
+) -> bool {
+    let key = (found.key, Route::plan(world, request).rank());
+    let now = world.host.now();
+    let reloads = &world.fills.marks.reloads;
+    reloads.update(key, now, RELOAD_WINDOW, |it| add(it.copied().unwrap_or_default(), now))
 }
 
 /// The copy that `request` would get as a hit if it arrived now, without directives.

@@ -15,7 +15,7 @@ use ports::entry;
 use wire::exchange::{AcceptStale, Failure};
 
 use super::attempt::RetryReason;
-use super::{Context, Step, collapse};
+use super::{Context, Step, collapse, reload};
 use crate::buffer::reader::Reader;
 use crate::buffer::{Absent, Brings, FillHead, Sharing};
 use crate::cache::gate::{Arrival, Judge};
@@ -78,6 +78,7 @@ impl Context<'_> {
             Sharing::Variant(key) => {
                 request.selects(&fill_head.head, key)
                     && (!fill_head.is_stale || request.shares_stale())
+                    && !reload::is_too_old(self.world, request, reader.fill(), &fill_head)
             }
             Sharing::Nobody(_) | Sharing::Private(_) => {
                 error.as_ref().is_some_and(|error| error.is_shared_with(request))

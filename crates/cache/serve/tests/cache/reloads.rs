@@ -1,5 +1,7 @@
-//! Viewers' `Cache-Control` is obeyed at most ten times a second for one object, or not at all. A
-//! reload waits for the origin for one second.
+//! A reload gets the current version, unless the origin fails or is silent for five seconds.
+//! Reloads of one object cause at most ten origin requests a second, or are ignored.
+
+use std::time::Duration;
 
 use lab::{Ask, Gate, Lab, Reply, Viewer};
 use model::limits::origins::RELOADS_MAX;
@@ -14,37 +16,143 @@ const RELOADS: [&str; 4] = [
     "cache-control:no-cache, no-store",
 ];
 
+const EDGES: [&str; 3] = ["e1", "e2", "s1"];
+const TICK: Duration = Duration::from_millis(50);
+
+/// Three tiers, of which each has the version "old" of `/a`.
+fn warm_mesh() -> Lab {
+    let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "r1 eu regional", "s1 us edge,shield"]);
+    lab.origin.on("/a", Reply::new(FRESH, "old"));
+    EDGES.iter().for_each(|edge| drop(lab.get(edge, "/a").body()));
+    lab
+}
+
+fn reload(lab: &Lab, edge: &str, lines: &str) -> Viewer {
+    lab.ask(edge, Ask::get("/a").with(lines))
+}
+
+fn pass_ticks(lab: &Lab, ticks: usize) {
+    for _ in 0..ticks {
+        lab.pass(TICK);
+        lab.run();
+    }
+}
+
+/// Uses up the limit of every tier above `e1`, and leaves no revalidation running.
+fn reach_the_limit(lab: &Lab) {
+    (0..=RELOADS_MAX / 2).for_each(|_| drop(reload(lab, "e1", RELOADS[0]).body()));
+}
+
 #[test]
-fn reloads_of_one_object_are_limited_for_the_whole_mesh() {
-    for lines in RELOADS {
-        let lab = Lab::of(&["e1 eu edge", "e2 us edge", "r1 eu regional", "s1 us edge,shield"]);
-        ["/a", "/b"].iter().for_each(|target| lab.origin.on(target, Reply::new(FRESH, "one")));
-        ["/a", "/b"].iter().for_each(|target| drop(lab.get("e1", target).body()));
-        let reload = |edge, target| lab.ask(edge, Ask::get(target).with(lines));
-        for edge in ["e1", "e2", "s1"].repeat(RELOADS_MAX) {
-            assert_eq!(reload(edge, "/a").answer(), (200, "one".into()), "{lines}");
+fn flood_of_reloads_gets_current_versions_with_ten_origin_requests_a_second() {
+    let with_cookie = "cache-control:max-age=0|cookie:session=1";
+    for lines in RELOADS.into_iter().chain([with_cookie]) {
+        let lab = warm_mesh();
+        let mut viewers = Vec::new();
+        let mut counts = vec![lab.origin.count()];
+        for version in 0..60 {
+            lab.origin.on("/a", Reply::new(FRESH, &version.to_string()));
+            viewers.extend(EDGES.map(|edge| (version, reload(&lab, edge, lines))));
+            counts.push(lab.origin.count());
+            pass_ticks(&lab, 1);
         }
-        assert_eq!(lab.origin.count(), 2 + RELOADS_MAX, "{lines}");
-        assert!(reload("e1", "/a").header("cache-status").ends_with("detail=reload-limit"));
-        reload("e1", "/b").body();
-        assert_eq!(lab.origin.count(), 3 + RELOADS_MAX, "{lines}: another object");
-        lab.wait(1);
-        reload("e1", "/a").body();
-        assert_eq!(lab.origin.count(), 4 + RELOADS_MAX, "{lines}: the next second");
+        // Each of three tiers holds a reload for 200 ms at most.
+        pass_ticks(&lab, 12);
+        let most = counts.windows(21).map(|second| second[20] - second[0]).max();
+        // Those with a cookie that are within the limit pass at each edge.
+        let halves = if lines == with_cookie { EDGES.len() + 1 } else { 2 };
+        assert!(most <= Some(halves * RELOADS_MAX / 2), "{lines}: {counts:?}");
+        for (version, viewer) in viewers {
+            let got = viewer.body();
+            assert!(got.parse::<u32>().is_ok_and(|it| it >= version), "{lines}: {got}, {version}");
+        }
     }
 }
 
 #[test]
+fn crowd_of_reloads_joins_the_running_revalidation() {
+    let lab = warm_mesh();
+    let gate = Gate::default();
+    lab.origin.on("/a", Reply::new(FRESH, "new").held_at(&gate));
+    let crowd = EDGES.repeat(RELOADS_MAX).into_iter().map(|edge| reload(&lab, edge, RELOADS[1]));
+    let crowd = Vec::from_iter(crowd);
+    gate.open();
+    lab.run();
+    assert!(crowd.iter().all(|viewer| viewer.body() == "new"));
+    assert_eq!(lab.origin.count(), 2);
+}
+
+#[test]
+fn reload_beyond_the_limit_waits_for_the_next_revalidation() {
+    let lab = warm_mesh();
+    reach_the_limit(&lab);
+    let before = lab.origin.count();
+    lab.origin.on("/a", Reply::new(FRESH, "new"));
+    let viewers = EDGES.repeat(2).into_iter().map(|edge| reload(&lab, edge, RELOADS[1]));
+    let viewers = Vec::from_iter(viewers);
+    assert!(viewers.iter().all(Viewer::waits));
+    assert_eq!(lab.get("e1", "/a").body(), "old", "other requests do not wait");
+    assert_eq!(lab.origin.count(), before);
+    pass_ticks(&lab, 12);
+    assert!(viewers.iter().all(|viewer| viewer.body() == "new"));
+}
+
+#[test]
+fn limit_is_for_one_object_and_one_second() {
+    let lab = warm_mesh();
+    lab.origin.on("/b", Reply::new(FRESH, "one"));
+    lab.get("e1", "/b").body();
+    reach_the_limit(&lab);
+    lab.origin.on("/b", Reply::new(FRESH, "two"));
+    assert_eq!(lab.ask("e1", Ask::get("/b").with(RELOADS[0])).body(), "two");
+    lab.wait(1);
+    reach_the_limit(&lab);
+}
+
+#[test]
 fn reload_beyond_the_limit_never_gets_a_purged_copy() {
-    let lab = Lab::three_tiers();
-    lab.origin.on("/a", Reply::new("cache-control:max-age=60", "old"));
-    let reload = || lab.ask("e1", Ask::get("/a").with(RELOADS[0])).body();
-    (0..2 * RELOADS_MAX).for_each(|_| drop(reload()));
-    lab.origin.on("/a", Reply::new("cache-control:max-age=60", "new"));
-    assert_eq!(reload(), "old");
+    let lab = warm_mesh();
+    reach_the_limit(&lab);
+    lab.origin.on("/a", Reply::status(503, "", "down"));
+    let viewer = reload(&lab, "e1", RELOADS[0]);
     lab.purge("/a");
     lab.catch_up_all();
-    assert_eq!(reload(), "new");
+    pass_ticks(&lab, 12);
+    assert_eq!(viewer.status(), 503);
+}
+
+#[test]
+fn reload_beyond_the_limit_gets_the_copy_if_the_origin_fails() {
+    let lab = warm_mesh();
+    reach_the_limit(&lab);
+    lab.origin.on("/a", Reply::status(503, "", "down"));
+    let viewers = [(); 100].map(|()| reload(&lab, "e1", RELOADS[0]));
+    pass_ticks(&lab, 100);
+    assert!(viewers.iter().all(|viewer| viewer.answer() == (200, "old".into())));
+}
+
+#[test]
+fn reload_beyond_the_limit_gets_a_response_that_has_become_private() {
+    let lab = warm_mesh();
+    reach_the_limit(&lab);
+    lab.origin.by("/a", |seen| {
+        let name = if seen.headers.contains_key("cookie") { "alice" } else { "nobody" };
+        Reply::new("cache-control:private", name)
+    });
+    let viewer = reload(&lab, "e1", "cache-control:max-age=0|cookie:session=1");
+    pass_ticks(&lab, 40);
+    assert_eq!(viewer.body(), "alice");
+}
+
+#[test]
+fn reload_takes_no_copy_that_a_higher_tier_has_sent_for_a_plain_request() {
+    let lab = warm_mesh();
+    lab.evict("e2", "/a");
+    lab.origin.on("/a", Reply::new(FRESH, "new"));
+    let plain = lab.send("e2", Ask::get("/a"));
+    let reload = lab.send("e2", Ask::get("/a").with(RELOADS[1]));
+    lab.run();
+    assert_eq!([plain.body(), reload.body()], ["old", "new"]);
 }
 
 #[test]
@@ -66,11 +174,24 @@ fn reload_while_origin_hangs(lab: &Lab, edge: &str, gate: &Gate) -> Viewer {
 }
 
 #[test]
-fn reload_gets_the_fresh_copy_after_a_second_and_the_fetch_goes_on() {
+fn reload_waits_for_a_slow_origin() {
+    for edge in ["e1", "e2"] {
+        let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "r1 eu regional", "s1 us shield"]);
+        let gate = Gate::default();
+        let viewer = reload_while_origin_hangs(&lab, edge, &gate);
+        pass_ticks(&lab, 99);
+        gate.open();
+        lab.run();
+        assert_eq!(viewer.body(), "new", "{edge}");
+    }
+}
+
+#[test]
+fn reload_gets_the_fresh_copy_after_five_seconds_and_the_fetch_goes_on() {
     let (lab, gate) = (Lab::three_tiers(), Gate::default());
     let leader = reload_while_origin_hangs(&lab, "e1", &gate);
     let joiner = lab.ask("e1", Ask::get("/a").with(RELOADS[0]));
-    lab.wait(1);
+    lab.wait(5);
     lab.run();
     for viewer in [leader, joiner] {
         assert_eq!(viewer.answer(), (200, "old".into()));
@@ -90,7 +211,7 @@ fn reload_of_a_file_in_slices_waits_for_the_origin() {
     assert_eq!(lab.ask("e1", Ask::get("/a").with("range:bytes=0-9")).status(), 206);
     lab.origin.on("/a", Reply::new(FRESH, "new").held_at(&gate));
     let viewer = lab.ask("e1", Ask::get("/a").with(RELOADS[1]));
-    lab.wait(2);
+    lab.wait(6);
     assert!(viewer.waits());
 }
 
@@ -98,7 +219,7 @@ fn reload_of_a_file_in_slices_waits_for_the_origin() {
 fn reload_at_an_edge_without_a_copy_gets_that_of_a_higher_tier() {
     let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "r1 eu regional", "s1 us shield"]);
     let viewer = reload_while_origin_hangs(&lab, "e2", &Gate::default());
-    lab.wait(1);
+    lab.wait(5);
     lab.run();
     assert_eq!(viewer.answer(), (200, "old".into()));
 }
@@ -119,7 +240,7 @@ fn reload_keeps_waiting_if_a_plain_request_would_not_get_the_copy() {
         let (lab, gate) = (Lab::three_tiers(), Gate::default());
         let viewer = reload_while_origin_hangs(&lab, "e1", &gate);
         event(&lab);
-        lab.wait(1);
+        lab.wait(5);
         lab.run();
         assert!(viewer.waits(), "{name}");
         gate.open();
@@ -135,7 +256,7 @@ fn reload_asks_the_voters_again_before_it_takes_the_copy() {
         lab.purging(Purging { freshness: Freshness::Confirm, ..Purging::default() });
         let viewer = reload_while_origin_hangs(&lab, "e1", &Gate::default());
         lab.voters("e1", is_confirmed, &voters);
-        lab.wait(1);
+        lab.wait(5);
         lab.run();
         assert!(viewer.waits());
         voters.open();
