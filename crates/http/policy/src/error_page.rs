@@ -21,7 +21,9 @@ pub struct ErrorPage<'a> {
 /// How long an error is cached at least, if `distribution` has a custom response for it.
 pub fn error_min_ttl(distribution: &Distribution, status: StatusCode) -> Option<Duration> {
     let custom = distribution.error_response(status.as_u16())?;
-    Some(Duration::from_secs(custom.error_caching_min_ttl_seconds.into()))
+    let seconds =
+        if custom.has_min_ttl_in(distribution) { custom.error_caching_min_ttl_seconds } else { 0 };
+    Some(Duration::from_secs(seconds.into()))
 }
 
 /// The content that is stored with `distribution` for the page at `path`.

@@ -30,7 +30,13 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             ![0, ERROR_CACHING_MIN_TTL_SECONDS].contains(&custom.error_caching_min_ttl_seconds);
         let keys = [("error_caching_min_ttl_seconds", is_own && caching(site).next().is_none())];
         let message = "has no effect, since no behavior caches: remove it";
-        warnings.add_each(&format!("custom_error_responses[{index}]"), &keys, message);
+        let at = format!("custom_error_responses[{index}]");
+        warnings.add_each(&at, &keys, message);
+        if is_own && !custom.has_min_ttl_in(site) {
+            let message = "has no effect, since this status may refuse just one viewer: remove it, \
+                or give the status a default_ttl_seconds in origin_responses";
+            warnings.add(format!("{at}.error_caching_min_ttl_seconds"), message);
+        }
     }
     if let Some(logging) = &site.logging
         && logging.include_cookies

@@ -187,8 +187,9 @@ pub struct Distribution {
     /// origins get `X-Amz-Cf-Id`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cloudfront_headers: bool,
-    /// Whether a method that is not listed and a `GET` with a body get 403, and ranges that overlap
-    /// or descend get the whole object, as in CloudFront.
+    /// Whether a method that is not listed and a `GET` with a body get 403, ranges that overlap or
+    /// descend get the whole object, and every 4xx in `custom_error_responses` is cached, as in
+    /// CloudFront.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cloudfront_statuses: bool,
     /// The rollout from which this version came. It is no part of the document.

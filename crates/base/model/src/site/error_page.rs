@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::bounds;
+use crate::distribution::Distribution;
 use crate::url::Path;
 
 /// How one error status is answered and cached.
@@ -21,10 +22,19 @@ pub struct CustomErrorResponse {
     #[serde(deserialize_with = "bounds::Status::read_optional")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<bounds::Status>))]
     pub response_code: Option<u16>,
-    /// The shortest TTL of the error.
+    /// The shortest TTL of a 404 or 5xx. Another 4xx may refuse just one viewer, and gets this TTL
+    /// only with `cloudfront_statuses`.
     #[serde(default = "ten_seconds")]
     #[cfg_attr(feature = "schema", schema(default = ten_seconds))]
     pub error_caching_min_ttl_seconds: u32,
+}
+
+impl CustomErrorResponse {
+    /// Whether `error_caching_min_ttl_seconds` applies. A 4xx other than 404 may refuse just one
+    /// viewer, and stored it would be the answer for all.
+    pub fn has_min_ttl_in(&self, site: &Distribution) -> bool {
+        matches!(self.error_code, 404 | 500..) || site.cloudfront_statuses
+    }
 }
 
 /// A page that is stored with its site, so that it needs no origin.

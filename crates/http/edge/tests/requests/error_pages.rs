@@ -279,3 +279,24 @@ fn expired_page_is_sent_during_an_outage_and_no_browser_keeps_it() {
         assert_eq!([viewer.header("cache-control"), viewer.header("etag")], ["no-store", ""]);
     }
 }
+
+#[test]
+fn page_for_a_refusal_shares_it_only_like_cloudfront() {
+    for status in [400, 403, 405, 414] {
+        for is_like_cloudfront in [false, true] {
+            let lab = with_pages();
+            lab.configure(|shop| {
+                shop.custom_error_responses = vec![page(status, "/sorry.html", status)];
+                shop.cloudfront_statuses = is_like_cloudfront;
+            });
+            lab.origin.by("/a", move |seen| match seen.headers["user-agent"] == "scanner" {
+                true => Reply::status(status, "", "no"),
+                false => Reply::new("", "page"),
+            });
+            let get = |agent| lab.ask("e1", Ask::get("/a").with(agent)).answer();
+            assert_eq!(get("user-agent:scanner"), (status, "sorry".into()));
+            let expected = if is_like_cloudfront { status } else { 200 };
+            assert_eq!(get("user-agent:browser").0, expected, "{status}");
+        }
+    }
+}

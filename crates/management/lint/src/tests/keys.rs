@@ -30,6 +30,7 @@ fn keys_of_the_distribution() {
             (&format!("ignore_cookies = ['a']; {off}"), "ignore_cookies: has no effect"),
             (off, ""),
             (errors, ""),
+            (&errors.replace("404", "403"), "error_caching_min_ttl_seconds…just one viewer"),
             (&format!("{off}; {errors}"), "[0].error_caching_min_ttl_seconds: has no effect"),
             ("[logging]; include_cookies = true", ""),
             ("[logging]; include_cookies = true; format = 'combined'", "logging.include_cookies"),
