@@ -27,9 +27,8 @@ pub fn ignore(
         lists.any(|names| is_selected(names, cookie))
     };
     let is_ignored = |cookie: &Cookie<'_>| {
-        let mut ignored = distribution.ignore_cookies.iter();
         let is_ours = is_signed_cookie(cookie.name) || cookie.name == challenge::COOKIE.as_bytes();
-        is_ours || ignored.any(|pattern| pattern.matches(cookie.name)) && !is_listed(cookie)
+        is_ours || distribution.ignores_cookie(cookie.name) && !is_listed(cookie)
     };
     let (kept, has_ignored) = filtered(headers, |cookie| !is_ignored(cookie));
     if !has_ignored {
@@ -70,5 +69,39 @@ mod tests {
         let mut headers = sent_fields("cookie:_ga=1");
         ignore(&all_count, &CacheBehavior::to_origin("main"), &mut headers);
         assert_eq!(headers, sent_fields("cookie:_ga=1"));
+    }
+
+    fn is_ignored(shop: &Distribution, name: &str) -> bool {
+        let mut headers = sent_fields(&format!("cookie:{name}=1"));
+        !ignore(shop, &CacheBehavior::to_origin("main"), &mut headers).is_empty()
+    }
+
+    #[test]
+    fn no_usual_pattern_covers_a_session_that_is_named_after_its_application() {
+        let shop = distribution(Vec::new());
+        let patterns = model::distribution::USUAL_IGNORED_COOKIES;
+        for start in patterns.iter().filter_map(|it| it.strip_suffix('*')) {
+            for more in ["", "eway", "_shop", "2"] {
+                for end in ["_session", "-session", "_session_id", "_key", "_user_remember_me"] {
+                    let name = format!("{start}{more}{end}").replace("__session", "_session");
+                    assert!(!is_ignored(&shop, &name), "{name}");
+                }
+            }
+        }
+        assert!(!is_ignored(&shop, "AMP_SESSION"));
+    }
+
+    #[test]
+    fn usual_patterns_cover_the_cookies_of_their_trackers() {
+        let shop = distribution(Vec::new());
+        let names = "_ga_1A2B3C4D5E _gat _gat_UA-1-2 _gat_gtag_UA_1_2 _gac_UA-1-2 _gac_gb_1A \
+            _gcl_au _dc_gtm_UA-1-2 __utma __utmt_UA-1-2 _pk_id.1.1fff _pk_ses.1.1fff _uetsid \
+            _uetvid _scid _scid_r _ym_uid _ym_d _ym_visorc_12 _hjid _hjSession_12 _hjFirstSeen \
+            _hjSessionUser_12 ajs_anonymous_id amplitude_id_0fshop.example AMP_0f12ab34cd \
+            AMP_MKTG_0f12ab34cd mp_0f_mixpanel _hp2_id.12 _hp2_ses_props.12 _cb _cb_svref \
+            _chartbeat2 __atuvc";
+        for name in names.split(' ') {
+            assert!(is_ignored(&shop, name), "{name}");
+        }
     }
 }

@@ -2,9 +2,11 @@
 //! and only these scripts read them. If they counted, nearly every request would have a cookie, and
 //! few pages could come from the cache.
 
+use super::Distribution;
 use crate::name_pattern::NamePattern;
 
-/// What is ignored unless a distribution says otherwise.
+/// What is ignored unless a distribution says otherwise. Stored documents spell this list out, so
+/// [`Distribution::ignores_cookie`] narrows its patterns.
 pub const USUAL: [&str; 39] = [
     // Google Analytics, Ads and Tag Manager.
     "_ga",
@@ -57,6 +59,40 @@ pub const USUAL: [&str; 39] = [
 pub(super) fn usual() -> Vec<NamePattern> {
     let read = |name| NamePattern::parse(name).expect("a test reads all of them");
     USUAL.map(read).into()
+}
+
+impl Distribution {
+    /// Whether `ignore_cookies` covers the cookie called `name`.
+    pub fn ignores_cookie(&self, name: &[u8]) -> bool {
+        self.ignore_cookies.iter().any(|it| it.matches(name) && is_meant_by(it.as_str(), name))
+    }
+}
+
+/// Whether a `name` that matches `pattern` is one that the pattern's tracker uses. Frameworks name a
+/// session after the application: `_gateway_session` matches `_gat*`.
+fn is_meant_by(pattern: &str, name: &[u8]) -> bool {
+    let Some(start) = pattern.strip_suffix('*') else { return true };
+    let rest = &name[start.len()..];
+    let after = |word: &str| rest.strip_prefix(word.as_bytes());
+    let is_any = |words: &[&str]| words.iter().any(|it| rest == it.as_bytes());
+    let is_id = |text: &[u8]| !text.iter().any(u8::is_ascii_lowercase);
+    let is_hex = |text: &[u8]| text.iter().all(u8::is_ascii_hexdigit);
+    match start {
+        "_ga_" | "_dc_gtm_" | "_chartbeat" => is_id(rest),
+        "_gat" => is_id(after("_gtag").unwrap_or(rest)),
+        "_gac_" => is_id(after("gb").unwrap_or(rest)),
+        "_gcl_" | "__utm" | "__atuv" | "_scid" => rest.len() <= 2 || after("t_").is_some_and(is_id),
+        // Such as `_pk_id.1.1fff`.
+        "_pk_" | "_hp2_" => rest.rsplit(|it| *it == b'.').next().is_some_and(is_hex),
+        "_uet" => is_any(&["sid", "sid_exp", "vid", "vid_exp", "msclkid"]),
+        "_ym_" => is_any(&["uid", "d", "isad", "hostIndex"]) || after("visorc").is_some_and(is_id),
+        "_hj" => rest == b"id" || rest.first().is_some_and(u8::is_ascii_uppercase),
+        "ajs_" => is_any(&["anonymous_id", "user_id", "user_traits", "group_id"]),
+        "amplitude" => after("_id_").is_some(),
+        "AMP_" => rest == b"TOKEN" || is_hex(after("MKTG_").unwrap_or(rest)),
+        "_cb_" => is_any(&["ls", "svref", "cp"]),
+        _ => true,
+    }
 }
 
 #[cfg(test)]
