@@ -17,6 +17,9 @@ use crate::cluster::viewers::Viewers;
 const PINNED: &str = "[mesh]\nprotocol = 2\n";
 const VISITS: u64 = 30;
 
+/// The newest protocol of this build.
+const NEWEST: u16 = 8;
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mesh_goes_from_protocol_2_to_3_node_by_node_and_no_viewer_notices() -> Result<()> {
     let mut stage = Stage::set_with(&five(), 3, PINNED).await?;
@@ -32,7 +35,7 @@ async fn a_mesh_goes_from_protocol_2_to_3_node_by_node_and_no_viewer_notices() -
     for node in edges.into_iter().chain(voters).chain([leader.clone()]) {
         upgrade(&mut stage, &node).await.with_context(|| format!("{node} is upgraded"))?;
         upgraded.push(node.clone());
-        let all = if upgraded.len() == five().len() { 7 } else { 2 };
+        let all = if upgraded.len() == five().len() { NEWEST } else { 2 };
         is_spoken(&stage, &upgraded, all).await?;
         let version = stage.origin.change();
         let key = format!("after {node}");
@@ -61,7 +64,7 @@ async fn upgrade(stage: &mut Stage, node: &NodeName) -> Result<()> {
     Ok(())
 }
 
-/// `upgraded` speak protocol 7, the others 2, and every node knows what all of them speak.
+/// `upgraded` speak [`NEWEST`], the others 2, and every node knows what all of them speak.
 async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<()> {
     for node in stage.running() {
         eventually("what everybody speaks is known", async || {
@@ -70,7 +73,7 @@ async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<
             ensure!(spoken == Some(by_all), "{spoken:?} is spoken by all");
             for listed in &status.nodes {
                 let newest =
-                    if upgraded.iter().any(|one| one.as_str() == listed.name) { 7 } else { 2 };
+                    if upgraded.iter().any(|one| one.as_str() == listed.name) { NEWEST } else { 2 };
                 ensure!(listed.protocol == Some(newest), "{} {:?}", listed.name, listed.protocol);
             }
             Ok(())

@@ -409,3 +409,13 @@ fn image_urls_of_protocol_7_are_read_and_written_as_they_were() {
     check("image-urls-1", &commands);
     check("image-urls-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
 }
+
+#[test]
+fn keys_of_protocol_8_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["default_cache_behavior"]["cache_policy"] = json!({ "share_if_public": true });
+    site["origin_responses"] = json!([{ "redirect_target": true, "default_ttl_seconds": 60 }]);
+    let policy = document(Kind::CachePolicy, json!({ "name": "public", "share_if_public": true }));
+    let changes = [policy, document(Kind::Distribution, site)];
+    check("sharing-2", &envelope(997, changes.map(Change::put).into()));
+}
