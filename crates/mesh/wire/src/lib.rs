@@ -37,3 +37,5 @@ pub mod cloudfront;
 pub mod caches;
 pub mod certificates;
 pub mod limits;
+#[cfg(test)]
+mod golden;
