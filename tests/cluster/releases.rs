@@ -42,6 +42,13 @@ checks! {
     protocol_6_mesh_keeps_the_regions_of_shields,
     derived_objects_are_served_from_the_disk_cache,
     traffic_history_is_reported_as_recorded_and_continues,
+    protocol_7_node_keeps_state_and_cache,
+    protocol_7_backup_is_restored,
+    protocol_7_voters_keep_only_committed_entries,
+    protocol_7_mesh_keeps_the_regions_of_shields,
+    protocol_7_derived_objects_are_served_from_the_disk_cache,
+    protocol_7_traffic_history_is_reported_and_continues,
+    protocol_7_mesh_without_owners_gets_its_first,
 }
 
 checks! {

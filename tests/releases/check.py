@@ -20,6 +20,7 @@ import interface
 import mixed
 import protocol_5
 import protocol_6
+import protocol_7
 from kit import ENVIRONMENT, HERE, Mesh, content, eventually, request
 from protocol_5 import FRESH_FILE, KEPT_FILE, STALE_FILE
 from protocol_6 import GALLERY, GALLERY_HOST, PURGED_IMAGE, RESIZED, observe_image, observe_shields
@@ -260,6 +261,12 @@ def assert_protocol_6_works(node, place):
     assert message.headers["webhook-signature"] == f"v1,{base64.b64encode(signature).decode()}"
 
 
+def assert_protocol_7_works(node, place):
+    move_origin(node, f"files-{place}")
+    assert node.get("/tile.pbf", protocol_7.host(place)).headers["Content-Encoding"] == "gzip"
+    assert node.api(f"/v1/distributions/nearest-{place}")["dns"] == f"zone-{place}"
+
+
 def assert_mesh_continues(mesh, recorded):
     """All nodes have the recorded state from their own logs, and read what they add to these."""
     first = mesh.nodes[0]
@@ -405,6 +412,11 @@ def protocol_5_node_keeps_state_and_cache(program, release="0.4"):
             )
             if release != "0.4":
                 assert_protocol_6_works(node, place)
+            if release not in ("0.4", "0.5"):
+                assert_protocol_7_works(node, place)
+                for target, image in recorded["clients"][place]["images"].items():
+                    is_kept = protocol_7.get_image(node.leased(), place, target) == image
+                    assert is_kept == (target == protocol_7.KEPT_IMAGE), target
 
 
 def format_2_backup_is_restored(program):
@@ -451,21 +463,23 @@ def protocol_6_node_keeps_state_and_cache(program):
     protocol_5_node_keeps_state_and_cache(program, "0.5")
 
 
-def protocol_6_backup_is_restored(program):
+def protocol_6_backup_is_restored(program, release="0.5"):
     with Mesh(program) as mesh:
-        node, recorded = restore_and_check_management(mesh, "0.5")
+        node, recorded = restore_and_check_management(mesh, release)
         for place in PLACES:
             assert_protocol_5_works(node, place, recorded["clients"][f"tenant-{place}"])
             assert_protocol_6_works(node, place)
+            if release != "0.5":
+                assert_protocol_7_works(node, place)
 
 
 def protocol_6_voters_keep_only_committed_entries(program):
     protocol_5_voters_keep_only_committed_entries(program, "0.5")
 
 
-def protocol_6_mesh_keeps_the_regions_of_shields(program):
+def protocol_6_mesh_keeps_the_regions_of_shields(program, release="0.5"):
     with Mesh(program) as mesh:
-        recorded = unpack(mesh, "0.5")["shields"]
+        recorded = unpack(mesh, release)["shields"]
         declare_moved(mesh, "shield-eu", "shield-us", "edge-eu")
         first = mesh.add("shield-eu")
         seed = f"--seed={first.peers}"
@@ -480,9 +494,9 @@ def protocol_6_mesh_keeps_the_regions_of_shields(program):
         assert "placing shields" not in first.log() + second.log()
 
 
-def derived_objects_are_served_from_the_disk_cache(program):
+def derived_objects_are_served_from_the_disk_cache(program, release="0.5"):
     with Mesh(program) as mesh:
-        recorded = unpack(mesh, "0.5")["derived"]
+        recorded = unpack(mesh, release)["derived"]
         node = mesh.add("lone", "--disk-gib=1").start().leased()
         node.shoal("undrain", "lone")
         move_origin(node, GALLERY)
@@ -505,9 +519,9 @@ def derived_objects_are_served_from_the_disk_cache(program):
         assert node.counter("shoal_images_computed_total") == 2
 
 
-def traffic_history_is_reported_as_recorded_and_continues(program):
+def traffic_history_is_reported_as_recorded_and_continues(program, release="0.5"):
     with Mesh(program) as mesh:
-        recorded = unpack(mesh, "0.5")["history"]
+        recorded = unpack(mesh, release)["history"]
         node = mesh.add("lone", "--disk-gib=1")
         shift_seconds = history.move_to_today(node, recorded["ended"])
         assert_contains(history.observe(node.start().leased(), shift_seconds), recorded["reports"])
@@ -521,6 +535,49 @@ def traffic_history_is_reported_as_recorded_and_continues(program):
         logged = [one["id"] for one in recorded["reports"]["requests"]]
         assert [one["id"] for one in history.failed_requests(node, GALLERY)] == [*logged, refused]
         assert not list(node.data.glob("history/*.damaged"))
+
+
+def protocol_7_node_keeps_state_and_cache(program):
+    protocol_5_node_keeps_state_and_cache(program, "0.6")
+
+
+def protocol_7_backup_is_restored(program):
+    protocol_6_backup_is_restored(program, "0.6")
+
+
+def protocol_7_voters_keep_only_committed_entries(program):
+    protocol_5_voters_keep_only_committed_entries(program, "0.6")
+
+
+def protocol_7_mesh_keeps_the_regions_of_shields(program):
+    protocol_6_mesh_keeps_the_regions_of_shields(program, "0.6")
+
+
+def protocol_7_derived_objects_are_served_from_the_disk_cache(program):
+    derived_objects_are_served_from_the_disk_cache(program, "0.6")
+
+
+def protocol_7_traffic_history_is_reported_and_continues(program):
+    traffic_history_is_reported_as_recorded_and_continues(program, "0.6")
+
+
+def protocol_7_mesh_without_owners_gets_its_first(program):
+    """The mesh has never had a rollout or a site's token, so its log lacks `Command::Owners`."""
+    with Mesh(program) as mesh:
+        unpack(mesh, "0.6")
+        declare_moved(mesh, "shield-eu", "shield-us", "edge-eu")
+        first = mesh.add("shield-eu")
+        seed = f"--seed={first.peers}"
+        mesh.add("shield-us", seed, region="us")
+        mesh.add("edge-eu", seed, tiers="edge")
+        for node in [node.start() for node in mesh.nodes]:
+            eventually("all protocols are known", lambda n=node: n.api("/v1/status")["protocol"])
+        protocol_5.store_tenant(first.leased(), "log")
+        for node in mesh.nodes:
+            other = node.leased().api("/v1/distributions/near-log")
+            other["rules"] = [{"when": {"address_set": "tenant-log"}, "block": True}]
+            refused = request(node.admin, "/v1/distributions/near-log", "PUT", other)
+            assert refused.status == 403 and b"another site owns" in refused.body, refused
 
 
 if __name__ == "__main__":

@@ -14,8 +14,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
-# Release 0.5.
-COMMIT = "9042aed60af3460ee4960e202f4d38cc1141c165"
+# Release 0.6.
+COMMIT = "c7d49510543da173ad887ce1bc56d21d1823cecf"
 
 ROOT = Path(__file__).resolve().parents[2]
 CARGO = os.environ.get("CARGO", "cargo")

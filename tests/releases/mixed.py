@@ -16,6 +16,7 @@ VIDEO = "/large/video.mp4"
 PHOTO = "/images/photo.png"
 IMAGE = f"{PHOTO}?w=32"
 CROPPED = f"{IMAGE}&crop=faces"
+PRESETS = ["wordpress", "nextjs", "spa", "video"]
 
 
 def versioned_site(mesh: Mesh) -> str:
@@ -103,29 +104,34 @@ def image_is_erased_with_every_query(program: str) -> None:
         assert is_on_disk(node, spared)
 
 
-def preset_with_a_new_key_applies_beside_an_old_node(new: str, old: str) -> None:
+def presets_apply_beside_an_old_node_and_new_keys_do_not(new: str, old: str) -> None:
     with Mesh(new) as mesh:
         start(mesh, new, [old])
-        site = mesh.origin.distribution().replace("origins =", 'preset = "nextjs"\norigins =')
+        site = mesh.origin.distribution()
         for node in mesh.nodes:
-            node.apply(site)
-        (mesh.directory / "off.toml").write_text(
-            site.replace("preset", "nextjs_images = false\npreset")
-        )
-        refused = mesh.run("apply", "off.toml", f"--admin=http://{mesh.nodes[1].admin}")
-        assert "protocol 7 for the key nextjs_images" in refused.stderr, refused.stderr
+            for preset in PRESETS:
+                node.apply(site.replace("origins =", f'preset = "{preset}"\norigins ='))
+        following = site.replace("http_port", 'follow_redirects = ["a.invalid"], http_port')
+        rule = "[[distribution.origin_responses]]\nredirect_target = true\ndefault_ttl_seconds = 9"
+        for key, text in {
+            "share_if_public": site.replace("{ max_ttl", "{ share_if_public = true, max_ttl"),
+            "redirect_target": following + rule,
+        }.items():
+            (mesh.directory / "new.toml").write_text(text)
+            refused = mesh.run("apply", "new.toml", f"--admin=http://{mesh.nodes[1].admin}")
+            assert f"protocol 8 for the key {key}" in refused.stderr, refused.stderr
 
 
 def old_edge_works_with_new_shields(new: str, old: str) -> None:
-    assert_tiers_work_together(new, old, [new, new])
+    assert_tiers_work_together(old, [new, new])
 
 
 def new_edge_works_with_old_shields(new: str, old: str) -> None:
-    assert_tiers_work_together(new, new, [old, old])
+    assert_tiers_work_together(new, [old, old])
 
 
 def new_edge_works_with_an_old_and_a_new_shield(new: str, old: str) -> None:
-    assert_tiers_work_together(new, new, [old, new])
+    assert_tiers_work_together(new, [old, new])
 
 
 def both_builds_compute_the_same_delta(new: str, old: str) -> None:
@@ -138,7 +144,7 @@ def both_builds_compute_the_same_delta(new: str, old: str) -> None:
     assert len(deltas) == 1, deltas
 
 
-def assert_tiers_work_together(new: str, edge_program: str, shield_programs: list[str]) -> None:
+def assert_tiers_work_together(edge_program: str, shield_programs: list[str]) -> None:
     with Mesh(shield_programs[0]) as mesh:
         edge = start(mesh, edge_program, shield_programs)
         shields = mesh.nodes[:-1]
@@ -155,8 +161,7 @@ def assert_tiers_work_together(new: str, edge_program: str, shield_programs: lis
 
         image = resized(edge)
         assert sorted(one.counter("shoal_images_computed_total") for one in shields) == [0, 1]
-        programs = [*shield_programs, edge_program]
-        for through, program in zip(mesh.nodes, programs, strict=True):
+        for through in mesh.nodes:
             assert edge.get("/page").body == content("/page", mesh.origin.version)
             mesh.origin.version += 1
             tags = ["--tag=page", "--tag=photo.png"]
@@ -164,15 +169,13 @@ def assert_tiers_work_together(new: str, edge_program: str, shield_programs: lis
             assert edge.get("/page").body == content("/page", mesh.origin.version), through.name
             purged, image = image, resized(edge)
             assert image != purged, through.name
-            # Only a node of this build adds the other queries.
-            if program == new:
-                cropped = resized(edge, CROPPED)
-                mesh.origin.version += 1
-                through.shoal("purge", HOST + PHOTO, "--wait=fenced")
-                assert resized(edge, CROPPED) != cropped, through.name
-                through.shoal("cache", "erase", HOST + PHOTO)
-                through.shoal("purge", HOST + "/page", "--wait=fenced")
-                image = resized(edge)
+            cropped = resized(edge, CROPPED)
+            mesh.origin.version += 1
+            through.shoal("purge", HOST + PHOTO, "--wait=fenced")
+            assert resized(edge, CROPPED) != cropped, through.name
+            through.shoal("cache", "erase", HOST + PHOTO)
+            through.shoal("purge", HOST + "/page", "--wait=fenced")
+            image = resized(edge)
 
 
 def resized(edge: Node, target: str = IMAGE) -> bytes:

@@ -14,6 +14,7 @@ import history
 import interface
 import protocol_5
 import protocol_6
+import protocol_7
 from kit import HERE, HOST, Mesh, Node, eventually, request
 
 # What is cached and then purged, by the arguments that purge it.
@@ -161,9 +162,9 @@ def record_format_2(mesh: Mesh) -> dict[str, Any]:
 
 
 def record_management(mesh: Mesh, release: str) -> dict[str, Any]:
-    """The same, and what protocols 4 to 6 add: in the snapshot, in later entries and a backup."""
+    """The same, and what protocols 4 to 7 add: in the snapshot, in later entries and a backup."""
     has_protocol_6 = release not in ("0.3", "0.4")
-    config = CONFIG.replace("100", "200" if has_protocol_6 else "150")
+    config = CONFIG.replace("100", {"0.5": "200", "0.6": "250"}.get(release, "150"))
     lone = start_with_definitions(mesh, config + (history.config(mesh) if has_protocol_6 else ""))
     if has_protocol_6:
         history.store_retired_edge(lone, join(mesh, "retired", lone, "edge"))
@@ -208,9 +209,9 @@ def record_protocol_5(mesh: Mesh) -> dict[str, Any]:
     return seen | {"voters": record_voters(mesh), "joint": record_joint_membership(mesh)}
 
 
-def record_protocol_6(mesh: Mesh) -> dict[str, Any]:
+def record_with_regions(mesh: Mesh, release: str) -> dict[str, Any]:
     """A lone node, a mesh of three voters, and one of two regions."""
-    seen = record_management(mesh, "0.5")
+    seen = record_management(mesh, release)
     (mesh.directory / "node.toml").write_text(CONFIG)
     return seen | {"voters": record_voters(mesh), "shields": protocol_6.record_regions(mesh)}
 
@@ -327,7 +328,8 @@ def store_late_purges_and_drain(lone: Node) -> None:
     purge(lone, "/late")
     lone.get("/changed")
     request(lone.http, "/changed", "DELETE", headers={"Host": HOST})
-    lone.shoal("drain", "lone")
+    # The recorded DNS provider never answers.
+    lone.shoal("drain", "lone", "--no-wait")
 
 
 def stop_and_shrink(lone: Node) -> None:
@@ -341,6 +343,8 @@ def store_clients(node: Node, place: str, release: str) -> dict[str, Any]:
         clients[f"tenant-{place}"] = protocol_5.store(node, place)
     if release not in ("0.3", "0.4"):
         protocol_6.store(node, place)
+    if release not in ("0.3", "0.4", "0.5"):
+        clients[place]["images"] = protocol_7.store(node, place)
     return clients
 
 
@@ -408,7 +412,8 @@ def main(release: str, program: str) -> None:
         "0.2": record_format_2,
         "0.3": lambda mesh: record_management(mesh, "0.3"),
         "0.4": record_protocol_5,
-        "0.5": record_protocol_6,
+        "0.5": lambda mesh: record_with_regions(mesh, "0.5"),
+        "0.6": lambda mesh: record_with_regions(mesh, "0.6"),
     }[release]
     with Mesh(program) as mesh:
         (mesh.directory / "node.toml").write_text(CONFIG)

@@ -19,7 +19,7 @@ checks! {
     new_edge_works_with_old_shields,
     new_edge_works_with_an_old_and_a_new_shield,
     both_builds_compute_the_same_delta,
-    preset_with_a_new_key_applies_beside_an_old_node,
+    presets_apply_beside_an_old_node_and_new_keys_do_not,
 }
 
 checks! {
