@@ -15,6 +15,7 @@
 
 use http::header::{self, COOKIE, ORIGIN};
 use http::{HeaderMap, HeaderName};
+use model::distribution::is_id_header;
 use model::fields::NameSet;
 use model::fields::stored::CONTEXT;
 use model::policy::origin_request::ForwardedHeaders;
@@ -32,7 +33,7 @@ static FOR_EVERYBODY: NameSet<20> = NameSet::new([
     header::ACCEPT_ENCODING,
     header::ACCEPT_LANGUAGE,
     header::USER_AGENT,
-    // Credentials: the response is shared only if the origin says so.
+    // Credentials: the response is shared only if it is the same without them.
     header::AUTHORIZATION,
     COOKIE,
     // About cached copies: conditions and ranges are set by us.
@@ -216,8 +217,7 @@ impl SharedRequest<'_> {
     }
 
     fn role(&self, name: &HeaderName) -> Role {
-        let policy = &self.behavior.origin_request_policy;
-        if policy.vary_by_headers
+        if self.behavior.origin_request_policy.headers != ForwardedHeaders::Safe
             && let Some(role) = self.role_by_policy(name)
         {
             return role;
@@ -235,22 +235,26 @@ impl SharedRequest<'_> {
         if name == ORIGIN {
             return Role::Selecting;
         }
-        if !policy.headers_select() {
-            return Role::Shared;
-        }
         let is_withheld = WITHHELD.contains(name)
             || name.as_str().starts_with(crate::derived::PREFIX)
             || self.distribution.ignore_headers.iter().any(|ignored| ignored.matches_header(name));
         if is_withheld { Role::Withheld } else { Role::Selecting }
     }
 
-    /// A header that the policy lists is sent, whatever the site ignores.
+    /// A header that the policy lists is sent, whatever the site ignores. So are the ids that it
+    /// lets through, which would give each request a copy of its own.
     fn role_by_policy(&self, name: &HeaderName) -> Option<Role> {
-        let policy = &self.behavior.origin_request_policy.headers;
-        let is_listed = !matches!(policy, ForwardedHeaders::AllExcept(_))
-            && policy.listed().iter().any(|listed| listed.as_header() == name);
-        let is_negotiated = NEGOTIATED.contains(name) && !is_keyed(self.behavior, name);
-        (is_listed && (is_negotiated || !is_shared(self.behavior, name))).then_some(Role::Selecting)
+        if is_id_header(name) {
+            return Some(Role::Shared);
+        }
+        let policy = &self.behavior.origin_request_policy;
+        let is_listed = !matches!(policy.headers, ForwardedHeaders::AllExcept(_))
+            && policy.headers.listed().iter().any(|listed| listed.as_header() == name);
+        let is_negotiated =
+            policy.vary_by_headers && NEGOTIATED.contains(name) && !is_keyed(self.behavior, name);
+        let is_shared =
+            is_shared(self.behavior, name) || rules::headers::is_unkeyed(self.distribution, name);
+        (is_listed && (is_negotiated || !is_shared)).then_some(Role::Selecting)
     }
 }
 
@@ -270,6 +274,5 @@ fn is_keyed(behavior: &CacheBehavior, name: &HeaderName) -> bool {
 /// Whether a request has no fields specific to its viewer except those about its content. If it has
 /// others, its response cannot answer a `GET` of the same URL, whatever the origin says.
 pub fn brings_only_content(behavior: &CacheBehavior, headers: &HeaderMap) -> bool {
-    !behavior.origin_request_policy.headers_select()
-        || headers.keys().all(|name| is_shared(behavior, name) || ABOUT_CONTENT.contains(name))
+    headers.keys().all(|name| is_shared(behavior, name) || ABOUT_CONTENT.contains(name))
 }

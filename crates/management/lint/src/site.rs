@@ -77,12 +77,9 @@ fn ignored(site: &Distribution, warnings: &mut Warnings) {
         }
     }
     let Ok(usual) = Distribution::of_origin(site.name.clone(), "http://origin") else { return };
-    let is_safe = |one: &CacheBehavior| one.origin_request_policy.headers_select();
     let has_own = !site.ignore_headers.is_empty() && site.ignore_headers != usual.ignore_headers;
-    if has_own && !caching(site).any(is_safe) {
-        let message = "has no effect, since no behavior that caches has \
-            origin_request_policy.headers = \"safe\": write that, or remove this key";
-        warnings.add("ignore_headers", message);
+    if has_own && caching(site).next().is_none() {
+        warnings.add("ignore_headers", "has no effect, since no behavior caches: remove it");
     }
     let has_own = !site.ignore_cookies.is_empty() && site.ignore_cookies != usual.ignore_cookies;
     if has_own && caching(site).next().is_none() {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use check::policies as check_policies;
 pub use cookies::USUAL as USUAL_IGNORED_COOKIES;
+pub use headers::is_id_header;
 
 use crate::behavior::CacheBehavior;
 use crate::bounds;

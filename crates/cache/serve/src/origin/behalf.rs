@@ -103,9 +103,7 @@ fn withhold(
     });
     selecting.extend(has_context.then_some(stored::CONTEXT));
     // A viewer may have written it.
-    if request.behavior().origin_request_policy.headers_select() {
-        outgoing.headers.remove(&VIA);
-    }
+    outgoing.headers.remove(&VIA);
     selecting
 }
 

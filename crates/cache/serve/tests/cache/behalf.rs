@@ -161,7 +161,22 @@ proptest! {
 }
 
 #[test]
-fn listed_header_selects_the_copy_only_with_vary_by_headers() {
+fn forwarded_header_selects_the_copy_unless_it_is_an_id() {
+    let listed = ["x-api-key", "x-request-id"].map(|name| model::FieldName::parse(name).unwrap());
+    for headers in [ForwardedHeaders::Whitelist(listed.into()), ForwardedHeaders::AllViewer] {
+        let lab = Lab::three_tiers();
+        lab.configure(|shop| shop.default_cache_behavior.origin_request_policy.headers = headers);
+        lab.origin.by("/a", reflects(FRESH));
+        let get = |lines| lab.ask("e1", Ask::get("/a").with(lines)).body();
+        let first = get("x-api-key:key-1|x-request-id:id-1");
+        assert!(first.contains("key-1") && first.contains("id-1"));
+        assert_eq!(get("x-api-key:key-1|x-request-id:id-2"), first);
+        assert!(!get("x-api-key:key-2").contains("key-1") && !get("").contains("key-"));
+    }
+}
+
+#[test]
+fn listed_language_selects_the_copy_only_with_vary_by_headers() {
     for (vary_by_headers, expected) in [(false, ["1", "1", "1"]), (true, ["1", "2", "1"])] {
         let lab = Lab::three_tiers();
         lab.configure(|shop| {

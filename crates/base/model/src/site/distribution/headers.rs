@@ -2,11 +2,14 @@
 //! them to every request, with values that differ between viewers. If they counted, few requests
 //! could share a copy.
 
+use http::HeaderName;
+
 use crate::name_pattern::NamePattern;
+use crate::wildcard::Wildcard;
 
 /// What is ignored unless a distribution says otherwise. Stored distributions leave the key out if
 /// it has this value, so a change needs a new version of the document.
-const USUAL: [&str; 41] = [
+const USUAL: [&str; 28] = [
     // Browsers.
     "referer",
     "sec-*",
@@ -38,7 +41,10 @@ const USUAL: [&str; 41] = [
     "x-scheme",
     "x-original-forwarded-for",
     "x-request-start",
-    // Request ids and traces.
+];
+
+/// Request ids and traces, which end that list.
+const IDS: [&str; 13] = [
     "*request-id",
     "*correlation-id",
     "*trace-id",
@@ -57,10 +63,15 @@ const USUAL: [&str; 41] = [
 /// The headers that are ignored by default.
 pub(super) fn usual() -> Vec<NamePattern> {
     let read = |name| NamePattern::parse(name).expect("a test reads all of them");
-    USUAL.map(read).into()
+    USUAL.into_iter().chain(IDS).map(read).collect()
 }
 
 /// Whether `patterns` are the default.
 pub(super) fn is_usual(patterns: &[NamePattern]) -> bool {
-    patterns.iter().map(NamePattern::as_str).eq(USUAL)
+    patterns.iter().map(NamePattern::as_str).eq(USUAL.into_iter().chain(IDS))
+}
+
+/// Whether the header `name` carries the id of a request or a trace.
+pub fn is_id_header(name: &HeaderName) -> bool {
+    IDS.iter().any(|pattern| Wildcard::Star.matches(pattern, name.as_str()))
 }

@@ -1,8 +1,8 @@
 //! What the origin gets of a request besides the parts in the cache key: CloudFront's origin
 //! request policy. The origin gets what either policy lists, even if the other excludes it.
 //!
-//! The default is `safe`: whatever the origin gets of one viewer's request also selects the copy,
-//! so that request cannot influence what the next viewer gets.
+//! Under every policy, the headers that the origin gets of one viewer's request also select the
+//! copy, so they cannot influence what the next viewer gets.
 
 use serde::{Deserialize, Serialize};
 
@@ -33,8 +33,8 @@ pub struct OriginRequestPolicy {
     /// Whether the origin gets the viewer's `Host`, whatever its own `host` says.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub forward_host: bool,
-    /// Whether a response is only reused for the same values of the `headers` that are not in the
-    /// cache key, as with `safe`. Otherwise all viewers get the response to the first one's.
+    /// Whether `Accept`, `Accept-Charset`, `Accept-Language` and `User-Agent` select the copy if
+    /// `headers` lists them, as other headers always do.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub vary_by_headers: bool,
 }
@@ -50,13 +50,6 @@ impl Default for OriginRequestPolicy {
             forward_host: false,
             vary_by_headers: false,
         }
-    }
-}
-
-impl OriginRequestPolicy {
-    /// Whether the headers that the origin gets select the copy.
-    pub fn headers_select(&self) -> bool {
-        self.vary_by_headers || self.headers == ForwardedHeaders::Safe
     }
 }
 
