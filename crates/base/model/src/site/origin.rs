@@ -68,7 +68,8 @@ pub struct Origin {
     #[serde(deserialize_with = "bounds::Port::read")]
     #[cfg_attr(feature = "schema", schema(value_type = bounds::Port, default = https_port))]
     pub https_port: u16,
-    /// Whether the origin is reached with TLS. `match-viewer` uses the viewer's scheme.
+    /// Whether the origin is reached with TLS. `match-viewer` uses the viewer's scheme. In a site
+    /// file, the default with `access` and without `http_port` is `https-only`.
     #[serde(default, skip_serializing_if = "OriginProtocolPolicy::is_default")]
     #[cfg_attr(feature = "schema", schema(default = "http-only"))]
     pub protocol_policy: OriginProtocolPolicy,
