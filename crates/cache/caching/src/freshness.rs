@@ -69,7 +69,7 @@ pub(crate) fn lifetime(
     status: StatusCode,
     rules: &Rules<'_>,
 ) -> Duration {
-    let Rules { policy, error_min_ttl, default_ttl } = *rules;
+    let Rules { policy, error_min_ttl, default_ttl, .. } = *rules;
     let is_error = status.is_client_error() || status.is_server_error();
     let default = match policy.default_ttl() {
         Duration::ZERO if is_error => ERROR_LIFETIME,
@@ -140,12 +140,27 @@ pub struct Rules<'a> {
     pub error_min_ttl: Option<Duration>,
     /// The lifetime of the response if it states none, in place of the policy's.
     pub default_ttl: Option<Duration>,
+    /// Whether the edge itself has admitted the viewer.
+    pub is_admitted: bool,
 }
 
 impl<'a> Rules<'a> {
     /// The rules for a response without a custom error response.
     pub fn of(policy: &'a CachePolicy) -> Rules<'a> {
-        Rules { policy, error_min_ttl: None, default_ttl: None }
+        Rules { policy, error_min_ttl: None, default_ttl: None, is_admitted: false }
+    }
+
+    /// Whether a response to credentials is shared if the origin calls it public (RFC 9111 §3.5).
+    pub(crate) fn trusts_origin(&self) -> bool {
+        self.is_admitted || self.policy.share_if_public || self.policy.dangerously_cache_private
+    }
+
+    /// Whether the site gives a lifetime to a response with `status` that states none. The policy's
+    /// default and minimum are meant for content.
+    pub(crate) fn gives_lifetime(&self, status: StatusCode) -> bool {
+        let by_policy = self.policy.default_ttl_seconds > 0 || self.policy.min_ttl_seconds > 0;
+        self.error_min_ttl.or(self.default_ttl).is_some()
+            || by_policy && status < StatusCode::BAD_REQUEST
     }
 }
 

@@ -19,6 +19,7 @@ pub mod groups;
 pub mod invalidate;
 pub mod forward;
 pub mod revalidate;
+pub mod confirm;
 pub mod range;
 pub mod multipart;
 pub mod slice;
@@ -73,7 +74,8 @@ pub use storable::{
     Obstacles, Storability, Terms, is_public, is_shareable_error, reusable, storable, storable_post,
 };
 pub use tags::{
-    TAG_FIELDS, add_tag, add_tag_list, has_added_tag, is_tag_field, tag_list, tag_names, tags,
+    TAG_FIELDS, add_tag, add_tag_list, has_added_tag, is_tag_field, remove_tag, tag_list,
+    tag_names, tags,
 };
 pub use unstorable::Unstorable;
 pub use variant::{Vary, add_vary, implicit_vary, selectors, variant_key, varies_by_coding, vary};

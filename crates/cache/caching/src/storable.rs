@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use http::header::{AUTHORIZATION, CONTENT_LOCATION, COOKIE, SET_COOKIE};
-use http::{HeaderMap, Method, StatusCode};
+use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::limits::VARY_FIELDS_MAX;
 use model::policy::{SetCookie, ShareDespiteCookie};
 use model::{Attributes, CachePolicy, RequestHeaders};
@@ -89,7 +89,7 @@ impl Terms {
     }
 
     /// Whether there is an age at which a copy may be served without revalidation.
-    fn serves_unvalidated(&self) -> bool {
+    pub fn serves_unvalidated(&self) -> bool {
         let opens = |window: Option<Duration>| window.is_some_and(|length| !length.is_zero());
         let is_ever_fresh = !self.no_cache && !self.lifetime.is_zero();
         is_ever_fresh || opens(self.stale_while_revalidate) || opens(self.stale_if_error)
@@ -105,6 +105,8 @@ pub struct Obstacles {
     pub authorization: bool,
     /// A cookie.
     pub cookie: bool,
+    /// A rule has authenticated it, for content that is not shared.
+    pub identity: bool,
 }
 
 impl Obstacles {
@@ -114,7 +116,13 @@ impl Obstacles {
             no_store: RequestDirectives::of_indexed(request).no_store,
             authorization: request.contains_key(AUTHORIZATION),
             cookie: request.contains_key(COOKIE),
+            identity: false,
         }
+    }
+
+    /// Whether one of them is a credential that the origin gets.
+    pub fn has_credentials(&self) -> bool {
+        self.authorization || self.cookie
     }
 }
 
@@ -125,6 +133,10 @@ pub struct Storability {
     pub anonymous: Result<Terms, Unstorable>,
     /// Whether it states a lifetime; only known if it may be stored.
     pub states_lifetime: bool,
+    /// Whether neither the origin nor the site gives it one; only known if it may be stored.
+    pub is_guessed: bool,
+    /// Whether the origin gives it a lifetime for shared caches; only known if it may be stored.
+    pub is_public: bool,
     /// Whether [`reusable`] may leave out some of its headers.
     pub may_withhold: bool,
     /// Those that count, and come before the reason in `anonymous`.
@@ -137,6 +149,8 @@ impl Storability {
         Storability {
             anonymous: Err(reason),
             states_lifetime: false,
+            is_guessed: false,
+            is_public: false,
             may_withhold: true,
             obstacles: Obstacles::default(),
         }
@@ -155,10 +169,12 @@ impl Storability {
         if self.obstacles == Obstacles::default() {
             return self.anonymous;
         }
-        let Obstacles { no_store, authorization, cookie } = request();
+        let Obstacles { no_store, authorization, cookie, identity } = request();
         if no_store && self.obstacles.no_store {
             Err(Unstorable::NoStore)
-        } else if authorization && self.obstacles.authorization {
+        } else if authorization && self.obstacles.authorization
+            || identity && self.obstacles.identity
+        {
             Err(Unstorable::Authorization)
         } else if cookie && self.obstacles.cookie {
             Err(Unstorable::Cookie)
@@ -189,7 +205,7 @@ fn judge(
     rules: &Rules<'_>,
     found: &mut Storability,
 ) -> Result<Terms, Unstorable> {
-    let Rules { policy, error_min_ttl, default_ttl } = *rules;
+    let Rules { policy, error_min_ttl, default_ttl, .. } = *rules;
     let control = directives(response, policy);
     found.may_withhold = !control.withheld.is_empty();
     check_status(status, &control)?;
@@ -198,14 +214,23 @@ fn judge(
     }
     found.obstacles.no_store = true;
     // RFC 9111 §3.5.
-    found.obstacles.authorization =
-        !(control.public || control.must_revalidate || control.s_maxage.is_some());
-    check_sharing(response)?;
+    let allows_authorization =
+        control.public || control.must_revalidate || control.s_maxage.is_some();
+    found.obstacles.identity = !allows_authorization;
+    found.obstacles.authorization = !allows_authorization;
+    let selectors = check_sharing(response)?;
+    // An application does not know of the login in front of it. With `Vary`, the copy only answers
+    // the same credential.
+    let is_trusted = |credential| rules.trusts_origin() || selectors.contains(credential);
+    found.obstacles.authorization |= !is_trusted(&AUTHORIZATION);
     if policy.max_ttl().is_zero() {
         return Err(Unstorable::Disabled);
     }
     let explicit = freshness::explicit_lifetime(&control, response);
     found.states_lifetime = explicit.is_some();
+    found.is_guessed = explicit.is_none() && !rules.gives_lifetime(status);
+    found.is_public =
+        explicit.is_some() && (control.public || control.s_maxage.is_some() || control.is_targeted);
     let is_public = control.public && !is_about_the_request(status);
     let is_wanted = is_public
         || error_min_ttl.max(default_ttl).is_some_and(|time| !time.is_zero())
@@ -221,7 +246,15 @@ fn judge(
         return Err(Unstorable::SetCookie);
     }
     let is_overridden = policy.min_ttl_overrides_no_cache && !reuse_asked;
-    let is_for_all = explicit.is_some() && !is_overridden && outweighs_cookie(&control, policy);
+    // Many applications mean a bare `max-age` for the viewer's own browser.
+    let outweighs_cookie = match policy.share_despite_cookie {
+        ShareDespiteCookie::IfPublic => {
+            found.is_public && is_trusted(&COOKIE) || policy.dangerously_cache_private
+        }
+        ShareDespiteCookie::IfTtl => true,
+        ShareDespiteCookie::IfEqual => false,
+    };
+    let is_for_all = explicit.is_some() && !is_overridden && outweighs_cookie;
     found.obstacles.cookie = !is_for_all;
     let heuristic = match explicit {
         Some(_) => Duration::ZERO,
@@ -246,7 +279,7 @@ fn judge(
 /// stored, since no GET has shown these fields yet.
 pub fn storable_post(
     target: &Attributes,
-    request: &HeaderMap,
+    request: Obstacles,
     status: StatusCode,
     response: &HeaderMap,
     rules: &Rules<'_>,
@@ -258,7 +291,7 @@ pub fn storable_post(
     if !status.is_success() || !is_explicit || !lies_there || vary(response) != Vary::None {
         return Err(Unstorable::Method);
     }
-    storable(&Method::GET, request, status, response, rules)
+    Storability::of(status, response, rules).terms(|| request)
 }
 
 /// The fields of a response that may be reused; none if all may be. Those that `no-cache` or
@@ -284,21 +317,6 @@ pub fn is_shareable_error(response: &HeaderMap, policy: &CachePolicy) -> bool {
 pub fn is_public(response: &HeaderMap, policy: &CachePolicy) -> bool {
     let control = directives(response, policy);
     control.public || control.s_maxage.is_some()
-}
-
-/// Whether a response with a lifetime is shared although it may depend on the request's cookie.
-/// Many applications mean a bare `max-age` for the viewer's own browser.
-fn outweighs_cookie(control: &CacheControl, policy: &CachePolicy) -> bool {
-    match policy.share_despite_cookie {
-        ShareDespiteCookie::IfPublic => {
-            control.public
-                || control.s_maxage.is_some()
-                || control.is_targeted
-                || policy.dangerously_cache_private
-        }
-        ShareDespiteCookie::IfTtl => true,
-        ShareDespiteCookie::IfEqual => false,
-    }
 }
 
 /// The directives of a response. Stripping its cookie is like `private="Set-Cookie"`.
@@ -333,13 +351,13 @@ fn check_privacy(control: &CacheControl) -> Result<(), Unstorable> {
     Ok(())
 }
 
-/// Checks the tags and `Vary` (RFC 9111 §4.1).
-fn check_sharing(response: &HeaderMap) -> Result<(), Unstorable> {
+/// Checks the tags and `Vary` (RFC 9111 §4.1), and returns the headers that select the response.
+fn check_sharing(response: &HeaderMap) -> Result<Vec<HeaderName>, Unstorable> {
     tags::check(response)?;
     match selectors(response) {
         Vary::Any => Err(Unstorable::VaryAny),
         Vary::Fields(fields) if fields.len() > VARY_FIELDS_MAX => Err(Unstorable::VaryTooMany),
-        Vary::None | Vary::Fields(_) => Ok(()),
+        named @ (Vary::None | Vary::Fields(_)) => Ok(named.into_fields()),
     }
 }
 
@@ -426,7 +444,7 @@ mod tests {
             let (status, policy) = (StatusCode::from_u16(status).unwrap(), CachePolicy::default());
             let found = storable_post(
                 &target,
-                &fields(""),
+                Obstacles::default(),
                 status,
                 &fields(&response),
                 &Rules::of(&policy),
@@ -700,9 +718,11 @@ mod tests {
     }
 
     #[test]
-    fn an_authorized_answer_is_kept_only_when_it_says_so() {
+    fn an_authorized_answer_is_kept_only_when_it_says_so_and_its_word_counts() {
         // RFC 9111 §3.5.
         let authorized = "authorization:Basic eDp5";
+        let usual = CachePolicy::default();
+        let trusting = CachePolicy { share_if_public: true, ..CachePolicy::default() };
         for (value, expect) in [
             ("max-age=60", Err(Unstorable::Authorization)),
             ("max-age=60, proxy-revalidate", Err(Unstorable::Authorization)),
@@ -710,7 +730,14 @@ mod tests {
             ("max-age=60, must-revalidate", Ok(60)),
             ("max-age=60, s-maxage=30", Ok(30)),
         ] {
-            check(authorized, 200, &format!("cache-control:{value}"), expect);
+            let lines = format!("cache-control:{value}");
+            check(authorized, 200, &lines, Err(Unstorable::Authorization));
+            for rules in [Rules::of(&trusting), Rules { is_admitted: true, ..Rules::of(&usual) }] {
+                let request = fields(authorized);
+                let found =
+                    storable(&Method::GET, &request, StatusCode::OK, &fields(&lines), &rules);
+                assert_eq!(found.map(|terms| terms.lifetime.as_secs()), expect, "{value}");
+            }
         }
         check(authorized, 200, "", Err(Unstorable::Authorization));
     }

@@ -63,6 +63,13 @@ pub fn add_tag(response: &mut HeaderMap, tag: &'static str) {
     }
 }
 
+/// Undoes [`add_tag`].
+pub fn remove_tag(response: &mut HeaderMap, tag: &str) {
+    let lines = Vec::from_iter(response.get_all(&SURROGATE_KEY).iter().cloned());
+    response.remove(&SURROGATE_KEY);
+    response.extend(lines.into_iter().filter(|it| it != tag).map(|it| (SURROGATE_KEY.clone(), it)));
+}
+
 /// Whether [`add_tag`] has added `tag`.
 pub fn has_added_tag(response: &HeaderMap, tag: &str) -> bool {
     response.get_all(&SURROGATE_KEY).iter().any(|line| line == tag)

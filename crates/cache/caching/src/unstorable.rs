@@ -16,7 +16,7 @@ pub enum Unstorable {
     NoStore,
     /// `private`.
     Private,
-    /// The request has `Authorization`, and the response does not allow sharing.
+    /// The request has `Authorization`, and the response is not known to be for everybody.
     Authorization,
     /// `Vary: *`, or an invalid field name.
     VaryAny,
@@ -24,7 +24,7 @@ pub enum Unstorable {
     VaryTooMany,
     /// It sets a cookie, which the policy neither strips nor shares.
     SetCookie,
-    /// The request has a cookie, and the response does not say that it is for everybody.
+    /// The request has a cookie, and the response is not known to be for everybody.
     Cookie,
     /// More tags than [`model::limits::TAGS_MAX`], or an invalid one, which no purge could name.
     Tags,

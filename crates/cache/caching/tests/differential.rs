@@ -183,7 +183,7 @@ fn ours(case: &Case) -> bool {
     let (first, second) = (fields(case.first), fields(case.second));
     let mut response = fields(case.response);
     caching::ensure_date(&mut response, noon());
-    let policy = CachePolicy::default();
+    let policy = CachePolicy { share_if_public: true, ..CachePolicy::default() };
     let status = StatusCode::from_u16(case.status).expect("the table is well-formed");
     let rules = Rules::of(&policy);
     let Ok(terms) = caching::storable(&Method::GET, &first, status, &response, &rules) else {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use caching::Terms;
 use http::HeaderName;
-use model::fields::Common;
+use model::fields::{Common, stored};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::position::Watermark;
@@ -66,8 +66,8 @@ pub struct CachedResponse {
 /// The `softened_at` of a copy that comes from a disk.
 const RESTORED: u64 = 1;
 
-/// The bit beside the [`Preparation`] of a copy that is known to have no `Set-Cookie`.
-const NO_COOKIE: u8 = 8;
+/// The bit beside the [`Preparation`] of a copy that is known to be unrestricted.
+const UNRESTRICTED: u8 = 8;
 /// The number of hits that are counted: writing to popular objects at each would slow them down.
 pub const HITS_MAX: u8 = 15;
 
@@ -278,7 +278,7 @@ impl CachedResponse {
     /// What its head needs in a plain hit; `find` is only asked the first time.
     pub fn preparation(&self, find: impl FnOnce() -> Preparation) -> Preparation {
         use Preparation::{Encodable, EncodableWithVary, Plain, Unfit};
-        let number = self.read_at.number() & !NO_COOKIE;
+        let number = self.read_at.number() & !UNRESTRICTED;
         let mut all = [Unfit, Plain, Encodable, EncodableWithVary].into_iter();
         all.find(|known| *known as u8 == number).unwrap_or_else(|| {
             let found = find();
@@ -287,15 +287,21 @@ impl CachedResponse {
         })
     }
 
-    /// Whether it has a `Set-Cookie`. If not, its fields are only read the first time.
+    /// Whether it has a `Set-Cookie`.
     pub fn sets_cookie(&self) -> bool {
-        if self.read_at.number() & NO_COOKIE != 0 {
+        self.object.head.headers.first(const { Common::named("set-cookie") }).is_some()
+    }
+
+    /// Whether it sets a cookie, or is only for anonymous requests. If not, its fields are only read
+    /// the first time.
+    pub fn is_restricted(&self) -> bool {
+        if self.read_at.number() & UNRESTRICTED != 0 {
             return false;
         }
-        let has_one =
-            self.object.head.headers.first(const { Common::named("set-cookie") }).is_some();
-        self.read_at.set_bits(if has_one { 0 } else { NO_COOKIE });
-        has_one
+        let is_restricted =
+            self.sets_cookie() || stored::is_anonymous_copy(&self.object.head.headers);
+        self.read_at.set_bits(if is_restricted { 0 } else { UNRESTRICTED });
+        is_restricted
     }
 
     /// Sets the time when its content was made to `born_at`, if that is earlier.
@@ -330,7 +336,7 @@ mod tests {
         let read_at = Stamp::default();
         read_at.reach(at(7));
         read_at.set_bits(2);
-        read_at.set_bits(NO_COOKIE);
+        read_at.set_bits(UNRESTRICTED);
         assert_eq!((read_at.number(), read_at.second()), (10, 7));
     }
 

@@ -10,4 +10,5 @@ pub(crate) mod ownership;
 pub(crate) mod inventory;
 pub(crate) mod describe;
 pub(crate) mod slices;
+pub(crate) mod unconfirmed;
 pub(crate) mod rewritten;

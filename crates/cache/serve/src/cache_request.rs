@@ -1,12 +1,12 @@
 //! A request to the cache of one tier, by a viewer at its edge, or by a peer from the tier below.
 
+mod credentials;
 mod target;
 mod variants;
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
-use caching::{Coding, Obstacles, RequestDirectives, Rules, Storability, Terms, Unstorable};
+use caching::{Coding, RequestDirectives, Rules, Storability, Terms, Unstorable};
 use control::{PurgeStatus, State, Tentative};
 use http::header::{
     AUTHORIZATION, COOKIE, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
@@ -224,7 +224,7 @@ impl CacheRequest {
     /// Whether the origin gets a cookie, `Authorization`, or an identity that a rule has checked.
     pub(crate) fn has_credentials(&self) -> bool {
         [COOKIE, AUTHORIZATION].iter().any(|name| self.headers.contains_key(name))
-            || policy::beyond_the_key(self.behavior(), &self.headers).contains_key(AUTHORIZATION)
+            || policy::rules::headers::has_credentials(&self.headers)
     }
 
     /// Whether the slices of a large object are needed, and not only its manifest.
@@ -252,6 +252,7 @@ impl CacheRequest {
             policy: &self.behavior().cache_policy,
             error_min_ttl: policy::error_min_ttl(&self.resolved.distribution, status),
             default_ttl: self.resolved.origin_rules().default_ttl(status, response),
+            is_admitted: self.headers.metadata.is_admitted,
         }
     }
 
@@ -323,7 +324,7 @@ impl CacheRequest {
 
     /// Whether a response with this `storability` may be stored for it, and on what terms.
     pub fn terms_by(&self, storability: &Storability) -> Result<Terms, Unstorable> {
-        storability.terms(|| Obstacles::of(&policy::beyond_the_key(self.behavior(), &self.headers)))
+        storability.terms(|| self.obstacles())
     }
 
     /// The same for the response with `head`.
@@ -374,35 +375,6 @@ impl CacheRequest {
         }
     }
 
-    /// Whether a response is an error or a redirect to which the origin gave no lifetime, and the
-    /// request has credentials: with those, the page may exist. A 5xx that the distribution caches
-    /// on purpose protects the origin from all.
-    pub(crate) fn distrusts<'a>(
-        &self,
-        status: StatusCode,
-        response: impl FnOnce() -> Cow<'a, HeaderMap>,
-    ) -> bool {
-        let is_listed = || policy::error_min_ttl(&self.resolved.distribution, status).is_some();
-        if status.is_success() || status.is_server_error() && is_listed() {
-            return false;
-        }
-        let unkeyed = policy::beyond_the_key(self.behavior(), &self.headers);
-        (unkeyed.contains_key(COOKIE) || unkeyed.contains_key(AUTHORIZATION))
-            && !caching::states_lifetime(&response(), &self.behavior().cache_policy)
-    }
-
-    /// The request without the credentials that would keep the shared copy with `head` from being
-    /// stored. What is added to a copy must be fetched as the copy was.
-    pub fn without_credentials_for(mut self, head: &Head) -> CacheRequest {
-        if matches!(self.terms(head), Err(Unstorable::Cookie | Unstorable::Authorization)) {
-            policy::drop_credentials(self.resolved.behavior(), &mut self.headers);
-        }
-        if self.names_spare_member() {
-            self.headers.metadata.pool_member = None;
-        }
-        self
-    }
-
     /// Whether its viewer's cookie names a backup or a drained member of a pool.
     pub(crate) fn names_spare_member(&self) -> bool {
         self.headers.metadata.pool_member.is_some_and(|mark| self.is_spare_member(mark))
@@ -418,12 +390,16 @@ impl CacheRequest {
     /// for the origin's budget, so that no download breaks off.
     pub(crate) fn for_copy(&self, response: &HeaderMap) -> CacheRequest {
         let mut request = self.selecting_only(&caching::selectors(response).into_fields());
-        let metadata = &mut request.headers.metadata;
-        metadata.is_unknown_viewer = false;
-        // Another member of a pool may have another `ETag` for the same bytes.
-        metadata.pool_member =
-            stored::pool_member(response).map(|it| it.mark).or(metadata.pool_member);
-        request
+        request.headers.metadata.is_unknown_viewer = false;
+        request.at_member_of(response)
+    }
+
+    /// The request for the member of a pool that has sent `response`. Another one may have another
+    /// `ETag` for the same bytes.
+    pub(crate) fn at_member_of(mut self, response: &HeaderMap) -> CacheRequest {
+        let own = &mut self.headers.metadata.pool_member;
+        *own = stored::pool_member(response).map(|it| it.mark).or(*own);
+        self
     }
 
     /// The request without conditions, ranges, and the headers that select a copy, except `kept`.

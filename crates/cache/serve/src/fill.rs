@@ -12,6 +12,7 @@ pub(crate) mod ask;
 pub(crate) mod object;
 pub(crate) mod sources;
 mod previous;
+mod sharing;
 mod revalidate;
 mod freshen;
 mod large;

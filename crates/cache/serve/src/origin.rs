@@ -59,6 +59,8 @@ pub(crate) enum Known<'a> {
     Nothing,
     /// A copy with these validators.
     Copy(&'a Validators),
+    /// All of its body.
+    Body,
     /// The start of a body that has broken off.
     Start(&'a Missing, Occasion),
 }
@@ -167,7 +169,8 @@ fn outgoing(world: &World, request: &CacheRequest, known: Known<'_>) -> Outgoing
     if request.bypass != CacheBypass::None {
         headers.append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     }
-    let mut outgoing = Outgoing::new(Method::GET, headers, request.party);
+    let method = if let Known::Body = known { Method::HEAD } else { Method::GET };
+    let mut outgoing = Outgoing::new(method, headers, request.party);
     outgoing.interim = request.interim.clone();
     outgoing.behalf = Behalf::of(request.behavior());
     if let Known::Start(_, occasion) = known {

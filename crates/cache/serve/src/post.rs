@@ -54,11 +54,10 @@ impl Posted {
         let mut headers = headers.clone();
         caching::ensure_date(&mut headers, world.host.corrected_wall());
         let policy = &request.behavior().cache_policy;
-        let unkeyed = policy::beyond_the_key(request.behavior(), &request.headers);
         let rules = request.rules(status, &headers);
         let terms = caching::storable_post(
             &request.resolved.requested_url,
-            &unkeyed,
+            request.obstacles(),
             status,
             &headers,
             &rules,

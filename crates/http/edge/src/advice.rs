@@ -85,8 +85,8 @@ pub(crate) fn complete(
     let storability = obtained.storability(request);
     let head = obtained.head();
     let terms = match request.terms_by(&storability) {
-        // The cookie is only an obstacle once a comparison has sent requests to the pass path.
-        Err(Unstorable::Cookie) if is_comparable(request, head) => storability.anonymous,
+        // Credentials are only an obstacle once a comparison has sent requests to the pass path.
+        Err(_) if is_comparable(request, head) => storability.anonymous,
         terms => terms,
     };
     add(&mut clue, request, head, obtained.body_bytes());
@@ -214,10 +214,7 @@ fn shelf_life(request: &CacheRequest, head: &Head, terms: Result<Terms, Unstorab
         Err(Unstorable::SetCookie) => Some(Obstacle::SetCookie),
         Err(_) => Some(Obstacle::Other),
     };
-    let asked = || Obstacles {
-        cookie: false,
-        ..Obstacles::of(&policy::beyond_the_key(request.behavior(), &request.headers))
-    };
+    let asked = || Obstacles { cookie: false, ..request.obstacles() };
     let mut willing = CachePolicy { dangerously_cache_private: true, ..rules.policy.clone() };
     if obstacle == Some(Obstacle::SetCookie) {
         willing.set_cookie = SetCookie::Strip;

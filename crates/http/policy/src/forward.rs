@@ -11,7 +11,7 @@
 use std::borrow::Cow;
 
 use http::header::{self, COOKIE, USER_AGENT};
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderMap, HeaderName};
 use model::origin::OriginProtocolPolicy;
 use model::policy::Names;
 use model::policy::origin_request::{ForwardedHeaders, ForwardedQueries};
@@ -19,7 +19,7 @@ use model::{CacheBehavior, Distribution, FieldName, Path, RequestHeaders};
 
 use crate::cloudfront::{REQUEST_ID, US};
 use crate::proxies::PROTO;
-use crate::{accept, cookies, encoding, query, rules};
+use crate::{accept, cookies, encoding, query};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
 /// request.
@@ -155,8 +155,8 @@ pub fn forwarded_target(behavior: &CacheBehavior, behalf: Behalf, path: &Path) -
     path.with_query(query::selected(query, key, &origin, order).as_deref())
 }
 
-/// The fields of a request that are not in its cache key. A response may only be shared despite
-/// them if its origin says so (RFC 9111 §3.5). Credentials and cookies in the key are no obstacle.
+/// The fields of a request that are not in its cache key. Credentials and cookies in the key
+/// are no obstacle to sharing its response.
 pub fn beyond_the_key<'a>(
     behavior: &CacheBehavior,
     headers: &'a RequestHeaders,
@@ -170,9 +170,6 @@ pub fn beyond_the_key<'a>(
         && cookies::all(headers).all(|cookie| cookies::is_selected(&policy.cookies, &cookie))
     {
         left.to_mut().remove(COOKIE);
-    }
-    if rules::headers::has_credentials(headers) {
-        left.to_mut().insert(header::AUTHORIZATION, HeaderValue::from_static("rule"));
     }
     left
 }

@@ -29,6 +29,7 @@ fn disabled(at: &str, policy: &CachePolicy, warnings: &mut Warnings) {
         ("cache_temporary_redirects", policy.cache_temporary_redirects),
         ("set_cookie", policy.set_cookie != usual.set_cookie),
         ("share_despite_cookie", policy.share_despite_cookie != usual.share_despite_cookie),
+        ("share_if_public", policy.share_if_public),
         ("collapse_timeout_ms", policy.collapse_timeout_ms != usual.collapse_timeout_ms),
         ("viewer_cache_control", policy.viewer_cache_control != usual.viewer_cache_control),
     ];

@@ -31,8 +31,8 @@ impl Protocols {
     /// question can name the viewer's URL, resources have owners, and nodes connect to origins for
     /// each other. Since 6, voters ask for pre-votes, origins get their nearest shields, and
     /// entries move between caches. Since 7, a purge can cover a path with every query, and
-    /// shields relay passes and writes. Since 8, sites have the keys `share_if_public` and
-    /// `redirect_target`.
+    /// shields relay passes and writes. Since 8, a response to credentials is shared only after a
+    /// comparison, and sites have the keys `share_if_public` and `redirect_target`.
     pub const ALL: Protocols = Protocols { oldest: 2, newest: 8 };
 
     /// The range from `oldest` to `newest`; none if it is empty.

@@ -25,6 +25,11 @@ const VERSIONED_MARK: u64 = u64::MAX;
 const KEPT_MARK: u64 = u64::MAX - 1;
 /// The mark under which a purge of all copies without [`VERSIONED`] is recorded.
 pub const PAGES_MARK: u64 = u64::MAX - 2;
+/// These two come first. A copy has this one if a release before 0.7 may have fetched it with a
+/// viewer's credentials.
+const UNCONFIRMED_MARK: u64 = 0;
+/// All other copies have this one on a disk.
+const CONFIRMED_MARK: u64 = 1;
 
 /// One tag: printable ASCII without space or comma, compared byte by byte.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -100,6 +105,38 @@ impl Tags {
         matches!(self.marks(), [.., KEPT_MARK, VERSIONED_MARK])
     }
 
+    /// Whether they are those of a copy that the origin must confirm before it is shared.
+    #[inline]
+    pub fn is_unconfirmed(&self) -> bool {
+        self.marks().first() == Some(&UNCONFIRMED_MARK)
+    }
+
+    /// The same tags for such a copy.
+    pub fn unconfirmed(&self) -> Tags {
+        Tags::from_marks([self.marks(), &[UNCONFIRMED_MARK]].concat())
+    }
+
+    /// The same tags once the origin has confirmed it.
+    pub fn confirmed(&self) -> Tags {
+        let marks = self.marks().iter().copied();
+        Tags::from_marks(marks.filter(|mark| *mark > CONFIRMED_MARK).collect())
+    }
+
+    /// The marks for a disk.
+    pub fn to_stored(&self) -> Vec<u64> {
+        let own = (!self.is_unconfirmed()).then_some(CONFIRMED_MARK);
+        own.into_iter().chain(self.marks().iter().copied()).collect()
+    }
+
+    /// The inverse of [`Tags::to_stored`], also for the marks of earlier releases.
+    pub fn from_stored(mut marks: Vec<u64>) -> Tags {
+        match marks.first() {
+            Some(&CONFIRMED_MARK) => drop(marks.remove(0)),
+            _ => marks.push(UNCONFIRMED_MARK),
+        }
+        Tags::from_marks(marks)
+    }
+
     /// The tags of both (rule R3).
     pub fn union(&self, other: &Tags) -> Tags {
         Tags::from_marks([self.marks(), other.marks()].concat())
@@ -117,6 +154,16 @@ impl Tags {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stored_marks_without_a_confirmation_are_unconfirmed() {
+        for tags in [Tags::NONE, Tags::from_marks(vec![7, VERSIONED_MARK])] {
+            let earlier = Tags::from_stored(tags.marks().to_vec());
+            assert!(earlier.is_unconfirmed() && earlier.is_versioned() == tags.is_versioned());
+            assert_eq!(Tags::from_stored(earlier.to_stored()), earlier);
+            assert_eq!(Tags::from_stored(earlier.confirmed().to_stored()), tags);
+        }
+    }
 
     #[test]
     fn a_tag_is_one_printable_word() {

@@ -10,6 +10,9 @@ pub const REDIRECTS_PROTOCOL: u16 = 7;
 /// The first protocol with DNS providers.
 pub const DNS_PROVIDERS_PROTOCOL: u16 = 7;
 
+/// The first protocol whose nodes share no response to credentials on the origin's word alone.
+pub const SHARING: u16 = 8;
+
 /// Settings of earlier protocols are written whatever the members speak, as their releases did.
 const FIRST_ENFORCED: u16 = 5;
 

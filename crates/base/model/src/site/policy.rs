@@ -153,14 +153,14 @@ impl SetCookie {
     }
 }
 
-/// `if-public`: if it has a TTL with `public` or `s-maxage`, or a header of `cache_control_targets`.
-/// `if-ttl`: if it has any explicit TTL. `if-equal`: never. Unless this is `if-ttl`, a response that
-/// is not shared is compared with one for a request without credentials, which is stored if equal.
+/// `if-equal`: if the origin gives the same to a request without credentials. `if-public`: the same,
+/// or with `share_if_public` if the origin calls it public. `if-ttl`: if it has any explicit TTL.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ShareDespiteCookie {
-    /// If the origin says that it is for shared caches, or else if the comparison finds it equal.
+    /// If the comparison finds it equal. Where the origin's word counts, also if that calls it
+    /// public.
     #[default]
     IfPublic,
     /// If the origin gives it any TTL. Nothing is compared.

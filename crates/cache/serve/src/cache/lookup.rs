@@ -12,7 +12,7 @@ use caching::{Plan, RequestDirectives, Stored, Validators, Validity, Why};
 use futures_util::future::BoxFuture;
 use http::header::RANGE;
 use http::{HeaderName, StatusCode};
-use model::fields::Common;
+use model::fields::{Common, stored};
 use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 use ports::account::Verdict;
@@ -20,7 +20,7 @@ use ports::{Account, CachedResponse, Entry, Outline, Selectors};
 
 use crate::cache::gate::{Gate, Judge, ServePermit};
 use crate::cache::ownership::Role;
-use crate::cache::slices;
+use crate::cache::{slices, unconfirmed};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::manifest::Manifest;
 use crate::world::World;
@@ -39,6 +39,8 @@ pub(crate) struct Found {
     was_purged: bool,
     /// Whether there is no entry in memory under the key.
     is_missing: bool,
+    /// Whether the origin must confirm that the copy is for everybody.
+    is_unconfirmed: bool,
     /// Whether copies are served although this node may have missed purges.
     is_lenient: bool,
     /// The key of the variant that the request selects, as far as it is known.
@@ -112,6 +114,7 @@ impl Found {
     pub(crate) fn facts_for_serving(&self, now: Moment) -> Option<Stored<'_>> {
         let copy = self.copy()?;
         let validity = match self.gate {
+            Gate::Serve(_) | Gate::Softened(..) if self.is_unconfirmed => Validity::Unproven,
             Gate::Serve(_) => Validity::Sound,
             Gate::Softened(_, validity) => validity,
             Gate::Unproven => Validity::Unproven,
@@ -290,6 +293,7 @@ fn judge(
         judged_at: Moment::START,
         was_purged: false,
         is_missing,
+        is_unconfirmed: false,
         is_lenient: false,
         key,
         signpost: None,
@@ -297,6 +301,15 @@ fn judge(
     if found.copy.is_some() {
         found.judge_again(world, request);
         found.was_purged = found.copy.take_if(|_| matches!(found.gate, Gate::Old)).is_some();
+    }
+    if let Some(entry) = &found.copy
+        && unconfirmed::needs_confirmation(world, request, entry)
+    {
+        found.is_unconfirmed = true;
+        if !unconfirmed::is_confirmable(entry) {
+            found.copy = None;
+            found.gate = Gate::Old;
+        }
     }
     found
 }
@@ -315,17 +328,28 @@ fn fields_of(entry: Option<&Entry>) -> &[HeaderName] {
 }
 
 /// Whether `copy`, which `fields` select, may answer the request. The key is a strong hash, but the
-/// gate checks purges by the copy's attributes, so these must be equal to the request's. A copy
-/// with a cookie may be from an older release, or from before the policy was changed.
+/// gate checks purges by the copy's attributes, so these must be equal to the request's.
 fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) -> bool {
     let policy = &request.behavior().cache_policy;
     let head = &copy.object.head;
     *copy.object.attributes == *request.resolved.stored_url
         && !policy.is_disabled()
         && !(request.headers.metadata.is_background && wants_keepable(&copy.object, request))
-        && (!copy.sets_cookie() || policy.set_cookie == SetCookie::Share)
+        && (!copy.is_restricted() || meets_restrictions(copy, request, fields))
         && (request.accepts(head.status, fields) || is_for_any_origin(&copy.object))
         && !request.distrusts(head.status, || Cow::Owned(head.headers.unpack()))
+}
+
+/// A copy with a cookie may be from before the policy was changed.
+#[cold]
+fn meets_restrictions(
+    copy: &CachedResponse,
+    request: &CacheRequest,
+    fields: &[HeaderName],
+) -> bool {
+    (!copy.sets_cookie() || request.behavior().cache_policy.set_cookie == SetCookie::Share)
+        && (!stored::is_anonymous_copy(&copy.object.head.headers)
+            || request.is_anonymous_beyond(fields))
 }
 
 /// Whether it is a versioned file that all origins may read, whichever has asked for it.

@@ -133,11 +133,16 @@ impl CacheRequest {
     pub(crate) fn accepts(&self, status: StatusCode, fields: &[HeaderName]) -> bool {
         let is_content = status.is_success() || matches!(status.as_u16(), 300 | 301 | 308);
         if !is_content {
-            return self.shared().selecting().iter().all(|name| fields.contains(name));
+            return self.is_selected_by(fields);
         }
         !self.headers.contains_key(ORIGIN)
             || fields.contains(&ORIGIN)
             || !self.shared().may_select(&ORIGIN)
+    }
+
+    /// Whether `fields` name all its headers that may select a copy.
+    pub(super) fn is_selected_by(&self, fields: &[HeaderName]) -> bool {
+        self.shared().selecting().iter().all(|name| fields.contains(name))
     }
 
     /// Whether the response with `head`, which is shared under `key`, may answer the request.
@@ -148,6 +153,7 @@ impl CacheRequest {
                 || caching::has_added_tag(&head.headers, model::tag::VERSIONED)
                     && caching::kept::allows_any_origin(&head.headers))
             && !self.distrusts(head.status, || Cow::Borrowed(&head.headers))
+            && (!stored::is_anonymous(&head.headers) || self.is_anonymous_beyond(&fields))
             && self.target().is_none_or(|it| caching::redirect::accepts(it, &head.headers))
     }
 }

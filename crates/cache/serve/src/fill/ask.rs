@@ -11,6 +11,7 @@ use futures_util::future::Either;
 use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
 use model::object::Head;
+use model::protocol::SHARING;
 use model::{Moment, NodeName, RequestHeaders, Tier};
 use ports::account::Source;
 use ports::resolved::Detour;
@@ -201,6 +202,7 @@ pub(crate) fn question(
 ) -> Question {
     let is_understood = world.all_speak(BACKGROUND_PROTOCOL);
     headers.metadata.is_background = request.is_background() && is_understood;
+    headers.metadata.is_admitted = headers.metadata.is_admitted && world.all_speak(SHARING);
     headers.metadata.request_id.take_if(|_| !is_understood);
     let applied = request.applied.max(world.ledger.state().applied());
     let CacheRequest { since, party, slice, .. } = *request;

@@ -9,6 +9,7 @@ use model::fields::stored;
 use model::limits::COOKIE_COMPARISON_MEMORY;
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
+use ports::account::Source;
 use ports::entry::proof::Proof;
 use ports::{Entry, entry};
 use wire::exchange::Failure;
@@ -86,12 +87,15 @@ impl FillTask<'_> {
         stored::set_implicit_vary(&mut head.headers, &implicit.concat());
         versioned::copy_tags(object, &mut head.headers);
         let storability = self.request.storability(head.status, &head.headers);
+        if object.tags.is_unconfirmed() && answer.source == Source::Origin {
+            self.restrict(&mut head, &storability);
+        }
         let terms = self.terms(&head, &storability, answer.privacy);
         if let Entry::Manifest(_) = entry.as_ref() {
             terms.ok().filter(|_| caching::is_same_version(&head.headers, &stored.headers))?;
         }
         // Rule R3: the union of both, since the content is old and the tags are new.
-        let tags = self.tags(&head, storability.states_lifetime).union(&object.tags);
+        let tags = self.tags(&head, storability.states_lifetime).union(&object.tags.confirmed());
         Some(Box::new(Freshened { entry: entry.clone(), head, tags, terms, born_at }))
     }
 
@@ -106,10 +110,10 @@ impl FillTask<'_> {
             ..answer
         };
         if let Some(key) = self.mark(&answer, terms) {
-            // The origin has confirmed the copy for a viewer with a cookie.
+            // The origin has confirmed the copy for a viewer with credentials.
             sample::note(
                 self.world,
-                (key, Subject::Cookie),
+                (key, Subject::Credentials),
                 Comparison::Same,
                 COOKIE_COMPARISON_MEMORY,
             );

@@ -17,14 +17,14 @@ use ports::{Body, CachedResponse, Entry};
 use wire::exchange::{AcceptStale, Privacy};
 
 use super::collapse::{Lead, Listing};
-use super::sources::{Resize, Sources};
+use super::sources::{FillSource, Resize, Sources};
 use super::stream::EntryParts;
 use super::{FillTask, Resources, Step, Target, crowd, sample, uncacheable};
 use crate::buffer::reader::Reader;
 use crate::buffer::server_error::ServerError;
 use crate::buffer::{Brings, FillHead, Sharing};
-use crate::cache::keep;
 use crate::cache::lookup::{self, Found};
+use crate::cache::{keep, unconfirmed};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::manifest;
 use crate::route::Route;
@@ -93,6 +93,9 @@ impl<'a> FillTask<'a> {
     }
 
     pub(super) async fn classify_object(&mut self, mut answer: Box<UpstreamResponse>) -> Step {
+        if matches!(self.source, Some(FillSource::Origin)) {
+            self.decide_sharing(&mut answer).await;
+        }
         if answer.head.status == StatusCode::NOT_MODIFIED {
             return self.classify_not_modified(answer);
         }
@@ -142,7 +145,8 @@ impl<'a> FillTask<'a> {
         let mut fill_head = self.fill_head(answer, tags, terms, None);
         fill_head.is_stored = self.will_store(&fill_head);
         if let Some(key) = comparable {
-            let body = sample::with_cookie(world, request, key, &fill_head, body.into_stream());
+            let body =
+                sample::with_credentials(world, request, key, &fill_head, body.into_stream());
             return self.open(fill_head, body, None);
         }
         self.take_body(fill_head, body, terms.ok().map(EntryParts::Object))
@@ -195,16 +199,18 @@ impl<'a> FillTask<'a> {
     }
 
     /// Notes whether the resource is cacheable, before anybody reads `answer`. Returns its key if it
-    /// is the origin's, and may be the same without the request's cookie.
+    /// is the origin's, and may be the same without the request's credentials.
     pub(super) fn mark(
         &self,
         answer: &UpstreamResponse,
         terms: Result<Terms, Unstorable>,
     ) -> Option<CacheKey> {
         let FillTask { world, request, .. } = *self;
-        if terms == Err(Unstorable::Cookie) && sample::is_comparable(request, &answer.head) {
+        if let Err(reason @ (Unstorable::Cookie | Unstorable::Authorization)) = terms
+            && let Some(memory) = sample::memory(request, &answer.head)
+        {
             let key = sample::variant(world, request, &answer.head);
-            uncacheable::note_comparable(world, request, key);
+            uncacheable::note_comparable(world, request, key, reason, memory);
             return (answer.source == Source::Origin).then_some(key);
         }
         if self.expected().is_none() {
@@ -234,6 +240,10 @@ impl<'a> FillTask<'a> {
         let UpstreamResponse {
             head, body_bytes, trail, source, bypass, privacy, storability, ..
         } = answer;
+        let tags = match source {
+            Source::Peer(..) if terms.is_ok() => unconfirmed::from_peer(self.world, tags),
+            _ => tags,
+        };
         FillHead {
             head,
             tags,

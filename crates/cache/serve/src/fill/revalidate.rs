@@ -7,6 +7,7 @@
 //! two servers may give one date or weak tag to different content.
 
 use caching::Validators;
+use caching::confirm::names_version;
 use model::LogPosition;
 use ports::CachedResponse;
 use ports::entry::proof::Proof;
@@ -86,6 +87,9 @@ pub(crate) fn confirmed<'a>(
     let gate = judge.copy(copy);
     match (gate, strength) {
         (Gate::Old, _) => Confirmed::Purged,
+        _ if copy.object.tags.is_unconfirmed() && !names_version(ours, theirs) => {
+            Confirmed::Another
+        }
         (_, Strength::Any) if !caching::matches(ours, theirs) => Confirmed::Another,
         (_, Strength::Strong) if !caching::matches_strongly(ours, theirs) => Confirmed::Another,
         // The part of the log that this node has not applied may contain a hard purge of the copy.

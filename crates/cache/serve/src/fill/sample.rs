@@ -1,17 +1,18 @@
-//! Takes a sample of an origin's response that may not depend on its viewer's cookie or headers.
+//! Takes a sample of an origin's response that may not depend on its viewer's credentials or headers.
 //! When a second viewer comes, `obtain::compare` fetches it without them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::{Terms, Unstorable};
+use caching::confirm::is_page;
+use caching::{Obstacles, Terms, Unstorable};
 use futures_channel::oneshot;
 use futures_util::{FutureExt, StreamExt, stream};
-use http::header::{ACCEPT_ENCODING, AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
+use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
 use http::{HeaderName, Method, StatusCode};
 use model::CacheKey;
 use model::fields::stored::{self, CONTEXT};
-use model::limits::{COOKIE_COMPARISON_MEMORY, OBJECT_BYTES_MAX};
+use model::limits::{COOKIE_COMPARISON_MEMORY, HIT_FOR_MISS, OBJECT_BYTES_MAX, SLICED_BYTES_MIN};
 use model::object::Head;
 use model::policy::ShareDespiteCookie;
 use ports::{BodyStream, Chunk};
@@ -25,38 +26,56 @@ use crate::world::World;
 use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject, content_headers};
 
 /// A body up to this size is read at once. A larger one arrives at its viewer's speed, so it is
-/// known by its validator and length if it has them.
-const READ_AHEAD_BYTES: u64 = 128 * 1024;
+/// known by its validator and length if it has them, unless it is a page.
+pub(super) const READ_AHEAD_BYTES: u64 = 128 * 1024;
+/// A difference is remembered for at most so many lifetimes of the response. It may have changed
+/// between the two requests, as a live playlist does.
+const DIFFERENCE_LIFETIMES: u32 = 10;
 
 /// A hash that tells one viewer from another.
 pub(crate) fn viewer(request: &CacheRequest) -> CacheKey {
-    caching::variant_key(&request.key, &[COOKIE], &request.headers)
+    caching::variant_key(&request.key, &[AUTHORIZATION, COOKIE], &request.headers)
 }
 
-/// Whether only the request's cookie keeps a response from being stored, and a copy would be of use.
+/// Whether only the request's credentials keep a response from being stored, and a copy would be of
+/// use.
 pub fn is_comparable(request: &CacheRequest, head: &Head) -> bool {
-    let behavior = request.behavior();
-    behavior.cache_policy.share_despite_cookie != ShareDespiteCookie::IfTtl
-        && request.terms(head) == Err(Unstorable::Cookie)
-        && !policy::beyond_the_key(behavior, &request.headers).contains_key(AUTHORIZATION)
-        && is_useful(request, head)
+    memory(request, head).is_some()
 }
 
-/// Whether a response to a request without credentials could answer those with a cookie.
-fn is_useful(request: &CacheRequest, head: &Head) -> bool {
+/// If so, for how long it is remembered that they make a difference.
+pub(super) fn memory(request: &CacheRequest, head: &Head) -> Option<Duration> {
+    let storability = request.storability(head.status, &head.headers);
+    let own = request.obstacles();
+    let is_compared = match storability.terms(|| own) {
+        Err(Unstorable::Authorization) => true,
+        Err(Unstorable::Cookie) => {
+            request.behavior().cache_policy.share_despite_cookie != ShareDespiteCookie::IfTtl
+        }
+        Ok(_) | Err(_) => false,
+    };
     let vary = caching::vary(&head.headers).into_fields();
-    matches!(head.status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
-        && !vary.contains(&COOKIE)
-        && request.anonymous_terms(head).is_ok_and(|it| !it.no_cache && !it.lifetime.is_zero())
+    let is_selected =
+        own.cookie && vary.contains(&COOKIE) || own.authorization && vary.contains(&AUTHORIZATION);
+    let terms = storability.terms(|| Obstacles { cookie: false, authorization: false, ..own });
+    let lifetime = useful_lifetime(head, terms).filter(|_| is_compared && !is_selected)?;
+    Some(COOKIE_COMPARISON_MEMORY.min(lifetime.saturating_mul(DIFFERENCE_LIFETIMES)))
+}
+
+/// For how long a response with these `terms` would answer other requests, unless that is never.
+fn useful_lifetime(head: &Head, terms: Result<Terms, Unstorable>) -> Option<Duration> {
+    let is_content = matches!(head.status, StatusCode::OK | StatusCode::PARTIAL_CONTENT);
+    let terms = terms.ok().filter(|it| is_content && !it.no_cache && !it.lifetime.is_zero())?;
+    Some(terms.lifetime)
 }
 
 /// The key under which requests like this one look for a comparable response with `head`.
 pub(super) fn variant(world: &World, request: &CacheRequest, head: &Head) -> CacheKey {
     let mut fields = caching::vary(&head.headers).into_fields();
-    if request.shared().selecting().contains(&ORIGIN) && !fields.contains(&ORIGIN) {
-        fields.push(ORIGIN);
-        fields.sort_by(|one, other| one.as_str().cmp(other.as_str()));
-    }
+    fields.extend(request.shared().selecting().into_iter().find(|name| name == ORIGIN));
+    fields.extend(caching::implicit_vary(&head.headers).into_iter().find(|name| name == ACCEPT));
+    fields.sort_by(|one, other| one.as_str().cmp(other.as_str()));
+    fields.dedup();
     if !fields.is_empty() && world.store.find(&request.key).is_none() {
         keep::signpost(world, request, fields);
     }
@@ -70,9 +89,9 @@ pub(crate) fn anonymous(
     names: &[HeaderName],
 ) -> CacheRequest {
     let kept = fields.iter().filter(|name| !names.contains(name)).cloned();
-    let mut plain = request.selecting_only(&Vec::from_iter(kept.chain([ORIGIN])));
+    let mut plain =
+        request.selecting_only(&Vec::from_iter(kept.chain([ORIGIN]))).without_credentials();
     plain.headers.remove(CACHE_CONTROL);
-    policy::drop_credentials(request.behavior(), &mut plain.headers);
     CacheRequest {
         purpose: Purpose::Comparison,
         mode: Mode::Collapse,
@@ -124,13 +143,14 @@ pub(super) fn with_headers(
         names,
         anonymous_key,
         pool_member,
+        memory: HIT_FOR_MISS,
         digest: digest.boxed().shared(),
     };
     note(world, (request.key, Subject::Headers), Comparison::Due(Arc::new(sample)), terms.lifetime);
 }
 
 /// Samples a response that is not stored, and returns its `body`. Only hashes of it are kept.
-pub(super) fn with_cookie(
+pub(super) fn with_credentials(
     world: &World,
     request: &CacheRequest,
     key: CacheKey,
@@ -140,6 +160,7 @@ pub(super) fn with_cookie(
     let is_part = head.status == StatusCode::PARTIAL_CONTENT;
     let length = match is_part {
         true => caching::part(&head.headers, body_bytes).map(|part| part.length),
+        false if is_page(&head.headers) => body_bytes.filter(|bytes| *bytes >= SLICED_BYTES_MIN),
         false => body_bytes.filter(|bytes| *bytes > READ_AHEAD_BYTES),
     };
     let version = length.and_then(|length| Digest::of_version(&head.headers, length));
@@ -151,11 +172,12 @@ pub(super) fn with_cookie(
         accept_encoding: request.headers.get(ACCEPT_ENCODING).cloned(),
         anonymous_key: key,
         pool_member: stored::pool_member(&head.headers).map(|it| it.mark),
+        memory: memory(request, head).unwrap_or_default(),
         digest,
     };
     let due = Comparison::Due(Arc::new(sample));
     if is_part && version.is_none()
-        || !note(world, (key, Subject::Cookie), due, COOKIE_COMPARISON_MEMORY)
+        || !note(world, (key, Subject::Credentials), due, COOKIE_COMPARISON_MEMORY)
     {
         return body;
     }
@@ -190,9 +212,13 @@ pub(super) fn has_head(expected: &Expected, request: &CacheRequest, head: &Head)
             known == length.and_then(|length| Digest::of_version(&head.headers, length))
         }
     };
-    // A failing origin says nothing about cookies.
+    // A failing origin says nothing about credentials.
     let has_failed = head.status.is_server_error() || head.status == StatusCode::TOO_MANY_REQUESTS;
-    !has_failed && expected.check(is_same && is_useful(request, head))
+    let is_useful = || {
+        useful_lifetime(head, request.terms(head)).is_some()
+            && !caching::vary(&head.headers).into_fields().contains(&COOKIE)
+    };
+    !has_failed && expected.check(is_same && is_useful())
 }
 
 /// `body`, whose digest goes to `sender` at its end. A small one is read before its first byte is
@@ -230,17 +256,18 @@ struct Hashing {
     sender: oneshot::Sender<Digest>,
 }
 
-/// The same body, once `length` bytes of it have arrived, or it has broken off.
-async fn read_ahead(mut body: BodyStream, length: u64) -> BodyStream {
+/// The same body, once it has arrived with its `length`, or has broken off.
+pub(super) async fn read_ahead(mut body: BodyStream, length: u64) -> BodyStream {
     let mut pieces = Vec::new();
-    let mut left = length;
-    while let Some(piece) = body.next().await {
-        left = match &piece {
-            Ok(Chunk::Data(data)) => left.saturating_sub(data.len() as u64),
-            Ok(Chunk::Trailers(_)) | Err(_) => 0,
-        };
+    let mut bytes = 0;
+    loop {
+        let Some(piece) = body.next().await else { return stream::iter(pieces).boxed() };
+        if let Ok(Chunk::Data(data)) = &piece {
+            bytes += data.len() as u64;
+        }
+        let is_last = piece.is_err() || bytes > length;
         pieces.push(piece);
-        if left == 0 {
+        if is_last {
             break;
         }
     }

@@ -3,6 +3,8 @@
 //!
 //! A mark is only looked at when the cache cannot answer, so it never hides a copy.
 
+use std::time::Duration;
+
 use caching::{Storability, Terms, Unstorable};
 use http::header::{AUTHORIZATION, COOKIE};
 use http::{Method, StatusCode};
@@ -50,14 +52,20 @@ pub(crate) fn reason(
     candidates.find_map(|it| Some((it, marks.get((key, it), now)?.reason)))
 }
 
-/// Marks `key` after a response that may be the same without the request's cookie. The first such
-/// mark only holds for its viewer, so that the next one reaches the node that compares.
-pub(super) fn note_comparable(world: &World, request: &CacheRequest, key: CacheKey) {
-    let mark = (key, Credentials::Cookie);
+/// Marks `key` after a response that may be the same without the request's credentials. The first
+/// such mark only holds for its viewer, so that the next one reaches the node that compares.
+pub(super) fn note_comparable(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    reason: Unstorable,
+    memory: Duration,
+) {
+    let mark = (key, Credentials::of(request));
     let viewer = Some(sample::viewer(request));
-    world.fills.marks.uncacheable.update(mark, world.host.now(), HIT_FOR_MISS, |old| {
+    world.fills.marks.uncacheable.update(mark, world.host.now(), HIT_FOR_MISS.min(memory), |old| {
         let only_for = viewer.filter(|_| old.is_none_or(|it| it.only_for == viewer));
-        Some(Uncacheable { reason: Unstorable::Cookie, only_for })
+        Some(Uncacheable { reason, only_for })
     });
 }
 

@@ -3,6 +3,7 @@
 //!
 //! One node owns each address. It allows two comparisons at a time in the whole mesh, and none for
 //! an hour after a refusal. If the owner does not answer, each node does the same by itself.
+//! Public files need no turn in a directory where the origin has just answered a comparison.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +24,8 @@ pub(crate) const VIEWER_WAIT: Duration = Duration::from_millis(300);
 pub(crate) const BACKGROUND_WAIT: Duration = Duration::from_secs(30);
 /// Nobody waits for comparisons that have run for this long: their end may never be reported.
 const STALLED: Duration = Duration::from_secs(10);
+/// For how long an answered comparison lets files in its directory be confirmed without a turn.
+const ACCEPTED: Duration = Duration::from_secs(10 * 60);
 /// Each pause before a comparison asks for its turn again is this much longer.
 const POLL: Duration = Duration::from_millis(20);
 
@@ -30,9 +33,15 @@ const POLL: Duration = Duration::from_millis(20);
 pub(crate) struct ComparisonPermit<'a> {
     world: &'a World,
     request: &'a CacheRequest,
-    /// The other node that has granted it.
-    owner: Option<NodeName>,
+    grantor: Grantor,
     end: ComparisonStep,
+}
+
+/// Who counts a comparison among those of its address.
+enum Grantor {
+    Nobody,
+    ThisNode,
+    Owner(NodeName),
 }
 
 /// Whether the origin has recently refused a comparison in the directory of `request`.
@@ -46,16 +55,43 @@ pub(crate) async fn permit<'a>(
     request: &'a CacheRequest,
     wait_max: Duration,
 ) -> Option<ComparisonPermit<'a>> {
+    take_turn(world, request, wait_max, || false).await
+}
+
+/// The same for a `request` that confirms a public file, for which its viewer waits.
+pub(crate) async fn permit_for_file<'a>(
+    world: &'a World,
+    request: &'a CacheRequest,
+) -> Option<ComparisonPermit<'a>> {
+    if is_directory_refused(world, request) {
+        return None;
+    }
+    let is_accepted = || world.fills.marks.accepted.has(directory(request), world.host.now());
+    take_turn(world, request, VIEWER_WAIT, is_accepted).await
+}
+
+async fn take_turn<'a>(
+    world: &'a World,
+    request: &'a CacheRequest,
+    wait_max: Duration,
+    needs_none: impl Fn() -> bool,
+) -> Option<ComparisonPermit<'a>> {
     let deadline = world.host.now().plus(wait_max);
     let mut pause = Duration::ZERO;
+    let end = ComparisonStep::Passed;
     loop {
-        let (owner, grant) = match ask_owner(world, request).await {
-            Some((owner, grant)) => (Some(owner), grant),
-            None => (None, decide(world, request.site(), request.party, ComparisonStep::Begin)),
+        if needs_none() {
+            return Some(ComparisonPermit { world, request, grantor: Grantor::Nobody, end });
+        }
+        let (grantor, grant) = match ask_owner(world, request).await {
+            Some((owner, grant)) => (Grantor::Owner(owner), grant),
+            None => {
+                let grant = decide(world, request.site(), request.party, ComparisonStep::Begin);
+                (Grantor::ThisNode, grant)
+            }
         };
-        let end = ComparisonStep::Passed;
         match grant.wait {
-            Ok(_) => return Some(ComparisonPermit { world, request, owner, end }),
+            Ok(_) => return Some(ComparisonPermit { world, request, grantor, end }),
             Err(wait) => pause += wait,
         }
         if world.host.now().plus(pause) > deadline {
@@ -97,12 +133,17 @@ pub(super) fn decide(
 }
 
 impl ComparisonPermit<'_> {
-    /// Ends it with the origin's `status`.
-    pub(crate) fn answered(mut self, status: StatusCode) {
+    /// Notes the origin's `status`.
+    pub(crate) fn answered(&mut self, status: StatusCode) {
+        let marks = &self.world.fills.marks;
+        let key = directory(self.request);
+        let now = self.world.host.now();
         if status.is_client_error() {
-            let key = directory(self.request);
-            self.world.fills.marks.refused.set(key, (), self.world.host.now(), BACKOFF);
+            marks.refused.set(key, (), now, BACKOFF);
+            marks.accepted.clear(key);
             self.end = ComparisonStep::Refused;
+        } else if status.is_success() || status == StatusCode::NOT_MODIFIED {
+            marks.accepted.set(key, (), now, ACCEPTED);
         }
     }
 }
@@ -110,12 +151,13 @@ impl ComparisonPermit<'_> {
 impl Drop for ComparisonPermit<'_> {
     fn drop(&mut self) {
         let ComparisonPermit { world, request, end, .. } = *self;
-        match &self.owner {
-            Some(owner) => {
+        match &self.grantor {
+            Grantor::Nobody => {}
+            Grantor::Owner(owner) => {
                 let sent = world.peers.send_limits(owner, message(request, end));
                 world.host.spawn(sent.map(drop).boxed());
             }
-            None => _ = decide(world, request.site(), request.party, end),
+            Grantor::ThisNode => _ = decide(world, request.site(), request.party, end),
         }
     }
 }
@@ -139,9 +181,11 @@ fn address(site: &DistributionName, party: Party) -> CacheKey {
     CacheKey::of(&[b"address", site.as_str().as_bytes(), &wire::codec::encode(&party)])
 }
 
+/// Protected pages often lie beside static files that are not, so each kind counts by itself.
 fn directory(request: &CacheRequest) -> CacheKey {
     let url = &request.resolved.stored_url;
     let (directory, _) = url.path.without_query().rsplit_once('/').unwrap_or_default();
-    let parts = ["directory", request.site().as_str(), url.host.as_str(), directory];
+    let kind = if request.shared().is_for_subresource() { "assets" } else { "directory" };
+    let parts = [kind, request.site().as_str(), url.host.as_str(), directory];
     CacheKey::of(&parts.map(str::as_bytes))
 }

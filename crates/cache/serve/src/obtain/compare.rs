@@ -1,5 +1,5 @@
-//! Finds out whether a viewer's cookie or its own headers make a difference to a response that does
-//! not say so. The node that has a [`Sample`] fetches the response once without them. If that is the
+//! Finds out whether a viewer's credentials or its own headers make a difference to a response.
+//! The node that has a [`Sample`] fetches the response once without them. If that is the
 //! same, it serves all viewers. A sample itself is never shared.
 
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use http::header::{ACCEPT_ENCODING, COOKIE, ORIGIN};
+use http::header::{ACCEPT_ENCODING, ORIGIN};
 use http::{HeaderName, Method};
 use model::CacheKey;
 use model::fields::stored::{self, CONTEXT};
@@ -33,10 +33,10 @@ pub(super) fn begin(
     request: &CacheRequest,
     found: &Found,
 ) -> Option<(BoxFuture<'static, ()>, Duration)> {
-    let for_cookie = request.headers.contains_key(COOKIE).then_some((found.key, Subject::Cookie));
+    let for_credentials = request.has_credentials().then_some((found.key, Subject::Credentials));
     let for_headers = (found.signpost.is_some() && found.copy.is_none())
         .then_some((request.key, Subject::Headers));
-    for_cookie.into_iter().chain(for_headers).find_map(|key| {
+    for_credentials.into_iter().chain(for_headers).find_map(|key| {
         let result = join_or_start(world, request, found, key)?;
         let timeout = match key.1 == Subject::Headers || request.shared().is_for_subresource() {
             true => COMPARISON_WAIT,
@@ -63,8 +63,8 @@ fn join_or_start(
         let fields = lookup::selectors(world, &request.key);
         let mut request = match (subject, sample.as_deref()) {
             (Subject::Headers, own) => without_headers(request, found, &fields, own?)?,
-            (Subject::Cookie, own) => {
-                without_cookie(request, &fields, own.filter(|_| running.is_none()))?
+            (Subject::Credentials, own) => {
+                without_credentials(request, &fields, own.filter(|_| running.is_none()))?
             }
         };
         request.headers.metadata.pool_member = sample.as_ref().and_then(|it| it.pool_member);
@@ -84,13 +84,13 @@ fn join_or_start(
 }
 
 /// The request to compare with, unless `request` is by the viewer of `sample`.
-fn without_cookie(
+fn without_credentials(
     request: &CacheRequest,
     fields: &[HeaderName],
     sample: Option<&Sample>,
 ) -> Option<CacheRequest> {
     let is_other = sample.is_none_or(|it| it.viewer != sample::viewer(request))
-        && policy::beyond_the_key(request.behavior(), &request.headers).contains_key(COOKIE);
+        && request.obstacles().has_credentials();
     let slice = request.slice;
     is_other.then(|| CacheRequest { slice, ..sample::anonymous(request, fields, &[CONTEXT]) })
 }
@@ -112,7 +112,7 @@ fn without_headers(
 /// How long a result is remembered.
 fn ttl(subject: Subject) -> Duration {
     match subject {
-        Subject::Cookie => COOKIE_COMPARISON_MEMORY,
+        Subject::Credentials => COOKIE_COMPARISON_MEMORY,
         Subject::Headers => HIT_FOR_MISS,
     }
 }
@@ -141,7 +141,7 @@ impl Job {
             }
             self.request.slice.take_if(|_| matches!(digest, Some(Digest::Whole(..))));
             if let Some(permit) = self.permit(wait).await {
-                return self.share_despite_cookie(Expected::new(digest), permit).await;
+                return self.share_despite_credentials(Expected::new(digest), permit).await;
             }
             match wait {
                 VIEWER_WAIT => self.world.host.clone().spawn(self.run(BACKGROUND_WAIT)),
@@ -157,27 +157,33 @@ impl Job {
         if is_refused { None } else { comparisons::permit(world, request, wait).await }
     }
 
-    async fn share_despite_cookie(&self, expected: Arc<Expected>, permit: ComparisonPermit<'_>) {
+    async fn share_despite_credentials(
+        &self,
+        expected: Arc<Expected>,
+        permit: ComparisonPermit<'_>,
+    ) {
         match self.store_if_expected(&expected, permit).await {
             _ if expected.differs() => self.note(Some(Comparison::Different)),
             Some((variant, lifetime)) => {
                 let marks = &self.world.fills.marks;
-                let ttl = ttl(Subject::Cookie).saturating_add(lifetime);
+                let ttl = ttl(Subject::Credentials).saturating_add(lifetime);
                 self.note(None);
                 let now = self.world.host.now();
-                marks.comparisons.set((variant, Subject::Cookie), Comparison::Same, now, ttl);
-                marks.uncacheable.clear((self.key.0, Credentials::Cookie));
+                marks.comparisons.set((variant, Subject::Credentials), Comparison::Same, now, ttl);
+                for credentials in [Credentials::Cookie, Credentials::Authorization] {
+                    marks.uncacheable.clear((self.key.0, credentials));
+                }
             }
             None => self.note(expected.is_refresh().then_some(Comparison::Same)),
         }
     }
 
-    /// Any copy would answer viewers with cookies, so the fill checks the response before it stores
+    /// Any copy would answer viewers with credentials, so the fill checks the response before it stores
     /// it. Returns the key and the lifetime of the copy.
     async fn store_if_expected(
         &self,
         expected: &Arc<Expected>,
-        permit: ComparisonPermit<'_>,
+        mut permit: ComparisonPermit<'_>,
     ) -> Option<(CacheKey, Duration)> {
         let Job { world, request, .. } = self;
         let found = lookup::find(world, request);
@@ -188,9 +194,10 @@ impl Job {
         let fill_head = reader.head().await.ok()??;
         match fill_head.head.status.as_u16() {
             // Without a sample, nothing says that the viewer's own request would fare better.
-            400 | 404 | 410 | 416 if expected.is_refresh() => drop(permit),
+            400 | 404 | 410 | 416 if expected.is_refresh() => {}
             _ => permit.answered(fill_head.head.status),
         }
+        drop(permit);
         let Sharing::Variant(key) = fill_head.sharing else { return None };
         let lifetime = request.anonymous_terms(&fill_head.head).ok()?.lifetime;
         if expected.needs_body() {
@@ -207,11 +214,12 @@ impl Job {
     /// The response without the headers is an ordinary variant, which may be cached already. If it
     /// is the expected one, they no longer select it.
     async fn share_for_all_values(&self) -> Option<()> {
-        let permit = self.permit(VIEWER_WAIT).await?;
+        let mut permit = self.permit(VIEWER_WAIT).await?;
         let Job { world, request, sample: Some(sample), .. } = self else { return None };
         let mut account = Account::open(world.host.now(), request.tier, Method::GET);
         let response = super::run(world, request, false, &mut account).await.ok()?;
         permit.answered(response.head().status);
+        drop(permit);
         let body = response.is_shared().then(|| response.into_body(world))?;
         discard(body.into_stream(), OBJECT_BYTES_MAX).await;
         let expected = sample.digest.clone().await?;
@@ -233,8 +241,12 @@ impl Job {
 
     fn note(&self, result: Option<Comparison>) {
         let marks = &self.world.fills.marks.comparisons;
+        let ttl = match (&result, &self.sample) {
+            (Some(Comparison::Different), Some(sample)) => sample.memory,
+            _ => ttl(self.key.1),
+        };
         match result {
-            Some(result) => marks.set(self.key, result, self.world.host.now(), ttl(self.key.1)),
+            Some(result) => marks.set(self.key, result, self.world.host.now(), ttl),
             None => marks.clear(self.key),
         }
     }

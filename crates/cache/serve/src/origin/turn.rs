@@ -94,6 +94,7 @@ fn is_cacheable(resolved: &Resolved, OriginAnswer { status, headers, .. }: &Orig
         policy: &resolved.behavior().cache_policy,
         error_min_ttl: None,
         default_ttl: resolved.origin_rules().default_ttl(*status, headers),
+        is_admitted: false,
     };
     let terms = Storability::of(*status, headers, &rules).anonymous;
     *status == StatusCode::NOT_MODIFIED

@@ -14,6 +14,7 @@ use ports::{CachedResponse, Derived, DerivedKind, Entry, Selectors};
 use wire::transfer::{CopyHead, CopyKind, Response};
 
 use crate::cache::gate::moving;
+use crate::cache::unconfirmed;
 use crate::world::World;
 
 /// The head of `entry`; `None` for what each edge derives for itself.
@@ -92,7 +93,8 @@ pub(super) fn decode(
         |(host, path)| Arc::new(Attributes { distribution: sent.distribution.clone(), host, path });
     let urls = Vec::from_iter(sent.urls.into_iter().map(url));
     let (url, other_urls) = urls.split_first()?;
-    let mut object = Object::new(url.clone(), Tags::from_marks(sent.tags), &head, body);
+    let tags = unconfirmed::from_peer(world, Tags::from_marks(sent.tags));
+    let mut object = Object::new(url.clone(), tags, &head, body);
     object.body_bytes = sent.body_bytes;
     let born_at = requested_at.before(sent.content_age).unwrap_or(Moment::START);
     let entry = |copy| match sent.kind {

@@ -1,7 +1,8 @@
-//! What a node knows about whether a cookie or a viewer's own headers change a response.
+//! What a node knows about whether credentials or a viewer's own headers change a response.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, Shared};
@@ -12,8 +13,8 @@ use ports::Entry;
 /// What may make no difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Subject {
-    /// A cookie, which keeps one variant from being stored.
-    Cookie,
+    /// A cookie or `Authorization`, which keeps one variant from being stored.
+    Credentials,
     /// Headers that the origin does not name in `Vary`, which give each value a copy of its own.
     Headers,
 }
@@ -25,14 +26,14 @@ pub(crate) enum Comparison {
     Due(Arc<Sample>),
     /// It is in progress; without a sample if it refreshes a copy.
     Running(Option<Arc<Sample>>, Shared<BoxFuture<'static, ()>>),
-    /// The stored copy is the same with a cookie, so it is refreshed without.
+    /// The stored copy is the same with credentials, so it is refreshed without.
     Same,
     Different,
 }
 
 /// One viewer's response.
 pub(crate) struct Sample {
-    /// A hash of the cookies, or the key of the copy for the headers.
+    /// A hash of the credentials, or the key of the copy for the headers.
     pub(crate) viewer: CacheKey,
     /// The headers to leave out.
     pub(crate) names: Vec<HeaderName>,
@@ -42,6 +43,8 @@ pub(crate) struct Sample {
     pub(crate) pool_member: Option<u64>,
     /// What its request has accepted. Another coding would look like other content.
     pub(crate) accept_encoding: Option<HeaderValue>,
+    /// For how long a difference is remembered.
+    pub(crate) memory: Duration,
     /// `None` if its body breaks off.
     pub(crate) digest: Shared<BoxFuture<'static, Option<Digest>>>,
 }

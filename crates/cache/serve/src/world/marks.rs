@@ -24,12 +24,14 @@ pub(crate) struct Marks {
     pub(crate) gone: MarkTable<CacheKey>,
     /// The keys whose last body of unknown length was too large to be stored.
     pub(crate) too_large: MarkTable<CacheKey>,
-    /// The keys whose responses may not depend on a cookie or on headers.
+    /// The keys whose responses may not depend on credentials or on headers.
     pub(crate) comparisons: MarkTable<(CacheKey, Subject), Comparison>,
     /// The viewers' addresses under which comparisons run, with their number and its last change.
     pub(crate) comparing: MarkTable<CacheKey, (u8, Moment)>,
     /// The addresses and directories for which the origin has refused a comparison.
     pub(crate) refused: MarkTable<CacheKey>,
+    /// The directories in which it has just answered one.
+    pub(crate) accepted: MarkTable<CacheKey>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(crate) hedged: MarkTable<(CacheKey, u64)>,
     /// The segments that were prefetched, and that no viewer has had from the cache yet.
@@ -57,7 +59,7 @@ pub(crate) struct Marks {
 #[derive(Clone, Copy)]
 pub(crate) struct Uncacheable {
     pub(crate) reason: Unstorable,
-    /// With a hash of cookies, it only holds for that viewer: the next one is to start a
+    /// With a hash of credentials, it only holds for that viewer: the next one is to start a
     /// comparison.
     pub(crate) only_for: Option<CacheKey>,
 }

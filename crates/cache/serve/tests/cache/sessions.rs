@@ -29,30 +29,88 @@ fn get(lab: &Lab, target: &str, user: &str) -> Viewer {
     lab.ask("e1", ask(target, user))
 }
 
-fn with_setting(value: &str) -> Lab {
-    Lab::with_keys(json!({}), json!({ "cache_policy": { "share_despite_cookie": value } }))
-}
-
 #[test]
 fn response_to_a_cookie_is_shared_only_if_the_setting_and_the_origin_say_so() {
+    let trusting = json!({ "share_if_public": true });
+    let if_ttl = json!({ "share_despite_cookie": "if-ttl" });
+    let if_equal = json!({ "share_despite_cookie": "if-equal", "share_if_public": true });
     for (setting, lines, is_shared) in [
-        ("if-public", BARE, false),
-        ("if-public", "expires:Sun, 01 Jan 1995 00:00:00 GMT", false),
-        ("if-public", "cache-control:max-age=600, must-revalidate", false),
-        ("if-public", "cache-control:public, max-age=600", true),
-        ("if-public", "cache-control:s-maxage=600", true),
-        ("if-public", "cdn-cache-control:max-age=600", true),
-        ("if-ttl", BARE, true),
-        ("if-ttl", FILE, false),
-        ("if-equal", "cache-control:public, s-maxage=600", false),
+        (&json!({}), "cache-control:public, s-maxage=600", false),
+        (&json!({}), "cdn-cache-control:max-age=600", false),
+        (&trusting, BARE, false),
+        (&trusting, "expires:Sun, 01 Jan 1995 00:00:00 GMT", false),
+        (&trusting, "cache-control:max-age=600, must-revalidate", false),
+        (&trusting, "cache-control:public, max-age=600", true),
+        (&trusting, "cache-control:s-maxage=600", true),
+        (&trusting, "cdn-cache-control:max-age=600", true),
+        (&if_ttl, BARE, true),
+        (&if_ttl, FILE, false),
+        (&if_equal, "cache-control:public, s-maxage=600", false),
     ] {
-        let lab = with_setting(setting);
+        let lab = Lab::with_keys(json!({}), json!({ "cache_policy": setting }));
         lab.origin.by("/photo", move |seen| Reply::new(lines, user(seen)));
         for name in ["ann", "bob", "cat", "nobody"] {
             let expect = if is_shared { "ann" } else { name };
             assert_eq!(get(&lab, "/photo", name).body(), expect, "{setting} {lines}");
         }
     }
+}
+
+#[test]
+fn response_to_authorization_is_shared_once_a_stranger_has_got_the_same() {
+    for (is_open, fetches) in [(true, 2), (false, 5)] {
+        let lab = Lab::three_tiers();
+        lab.origin.by("/a", move |seen| {
+            match is_open || seen.headers.contains_key("authorization") {
+                true => {
+                    Reply::new("cache-control:s-maxage=600|content-type:application/json", "{}")
+                }
+                false => Reply::status(401, "", ""),
+            }
+        });
+        for token in 1..=4 {
+            let ask = Ask::get("/a").with(&format!("authorization:Bearer {token}"));
+            assert_eq!(lab.ask("e1", ask).status(), 200);
+        }
+        assert_eq!(lab.origin.count(), fetches);
+        assert_eq!(lab.get("e1", "/a").status(), if is_open { 200 } else { 401 });
+    }
+}
+
+#[test]
+fn public_response_that_varies_by_the_credential_is_a_hit_for_the_same_one() {
+    for name in ["cookie", "authorization"] {
+        let lab = Lab::three_tiers();
+        lab.origin.by("/a", move |seen| {
+            let lines = format!("cache-control:public, max-age=60|vary:{name}");
+            Reply::new(&lines, seen.headers[name].to_str().unwrap())
+        });
+        for user in ["ann", "bob", "ann", "bob"] {
+            assert_eq!(lab.ask("e1", Ask::get("/a").with(&format!("{name}:{user}"))).body(), user);
+        }
+        assert_eq!(lab.origin.count(), 2);
+    }
+}
+
+#[test]
+fn large_page_is_compared_by_its_body() {
+    let lab = Lab::three_tiers();
+    let lines = "cache-control:s-maxage=600|content-type:text/html|etag:\"1\"";
+    lab.origin.by("/a", move |seen| Reply::new(lines, &user(seen)[..3].repeat(100_000)));
+    for name in ["ann", "bob", "cat"] {
+        assert_eq!(&get(&lab, "/a", name).body()[..3], name);
+    }
+}
+
+#[test]
+fn playlist_that_has_changed_during_a_comparison_is_soon_compared_again() {
+    let lab = Lab::three_tiers();
+    let lines = "cache-control:public, max-age=1";
+    lab.origin.by("/a.m3u8", move |seen| Reply::new(lines, &seen.earlier.min(1).to_string()));
+    ["ann", "bob"].into_iter().for_each(|name| drop(get(&lab, "/a.m3u8", name)));
+    lab.wait(11);
+    let viewers = ["ann", "bob", "cat"].map(|name| get(&lab, "/a.m3u8", name));
+    assert_eq!(viewers[2].header("x-cache"), "Hit from shoal");
 }
 
 #[test]
@@ -139,7 +197,7 @@ fn url_of_one_viewer_is_never_fetched_without_its_cookie() {
 
 #[test]
 fn page_that_becomes_restricted_is_not_replaced_by_what_strangers_get() {
-    let lab = with_setting("if-equal");
+    let lab = Lab::three_tiers();
     let lines = "cache-control:s-maxage=60";
     lab.origin.on("/a", Reply::new(lines, "page"));
     assert_eq!(["ann", "bob"].map(|name| get(&lab, "/a", name).body()), ["page", "page"]);

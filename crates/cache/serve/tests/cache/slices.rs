@@ -481,7 +481,7 @@ fn viewer_with_a_cookie_gets_all_of_a_large_object_that_a_higher_tier_has() {
     let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "r1 eu regional", "s1 us shield"]);
     let large = dated();
     serve(&lab, &large);
-    ask(&lab, "e1", "").body();
+    ask(&lab, "e1", "sec-fetch-dest:video").body();
     let viewer = ask(&lab, "e2", "cookie:id=1");
     assert!(viewer.answer() == (200, large.content(0, large.length - 1)));
     assert_eq!(lab.origin.count(), 1);

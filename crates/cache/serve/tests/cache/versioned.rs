@@ -134,8 +134,21 @@ fn only_a_node_with_a_lease_serves_a_kept_file() {
 }
 
 #[test]
-fn file_is_kept_only_once_a_request_without_credentials_has_got_it() {
+fn file_that_is_confirmed_without_credentials_is_kept() {
     let lab = Lab::with_keys(json!({ "versioned_files": true }), json!({}));
+    let file = Reply::new("cache-control:public, max-age=60|etag:\"1\"", "script");
+    lab.origin.by(SCRIPT, move |seen| file.clone().or_not_modified(seen));
+    lab.ask("e1", Ask::get(SCRIPT).with("cookie:sid=ann"));
+    assert_eq!((lab.origin.count(), lab.origin.sent_bytes()), (2, 6));
+    lab.origin.on(SCRIPT, Reply::status(404, "", ""));
+    lab.wait(100);
+    assert_eq!(lab.get("e1", SCRIPT).body(), "script");
+}
+
+#[test]
+fn file_is_kept_only_once_a_request_without_credentials_has_got_it() {
+    let trusting = json!({ "cache_policy": { "share_if_public": true } });
+    let lab = Lab::with_keys(json!({ "versioned_files": true }), trusting);
     let file = Reply::new("cache-control:public, max-age=0|etag:\"1\"", "script");
     let get = |reply: &Reply, headers| {
         lab.origin.on(SCRIPT, reply.clone());

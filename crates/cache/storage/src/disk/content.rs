@@ -225,7 +225,7 @@ impl Copied {
             distribution,
             host,
             path,
-            tags: object.tags.marks().to_vec(),
+            tags: object.tags.to_stored(),
             status: head.status.as_u16(),
             fields: head.headers.packed().clone(),
             body_bytes: object.body_bytes,
@@ -274,7 +274,7 @@ impl Copied {
         };
         let (distribution, host, path) = (self.distribution, self.host, self.path);
         let attributes = Arc::new(Attributes { distribution, host, path });
-        let tags = Tags::from_marks(self.tags);
+        let tags = Tags::from_stored(self.tags);
         let object = Object::restore(attributes, tags, head, body, self.body_bytes);
         Some(CachedResponse::restore(object, terms, Moment::at(born_at)))
     }

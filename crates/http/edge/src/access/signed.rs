@@ -32,6 +32,7 @@ pub(crate) fn check(
     request.resolved = request.resolved.unsigned();
     account.note_path(&request.resolved);
     access::hide_cookies(&mut request.headers);
+    request.headers.metadata.is_admitted = verdict.is_ok();
     verdict
 }
 

@@ -102,9 +102,10 @@ fn unstorable(reason: Unstorable) -> NotCached {
             Some("if it is the same for everybody, send Cache-Control: s-maxage instead"),
         ),
         Unstorable::Authorization => (
-            "the request has Authorization, and the response is not marked as public",
+            "the request has credentials, and the response is not known to be the same without",
             Some(
-                "send Cache-Control: public or s-maxage, or put Authorization in cache_policy.headers",
+                "if all viewers may get it, send Cache-Control: public, and set \
+                 cache_policy.share_if_public; or put Authorization in cache_policy.headers",
             ),
         ),
         Unstorable::VaryAny => (
@@ -125,8 +126,11 @@ fn unstorable(reason: Unstorable) -> NotCached {
             ),
         ),
         Unstorable::Cookie => (
-            "the request has a cookie, and the response is not marked as public",
-            Some("send Cache-Control: public or s-maxage, or list the cookie in ignore_cookies"),
+            "the request has a cookie, and the response is not known to be the same without",
+            Some(
+                "it is cached once a request without the cookie has got the same; if the origin \
+                 does not read the cookie, list it in ignore_cookies",
+            ),
         ),
         Unstorable::Tags => (
             "the response has too many tags, or an invalid one",

@@ -68,4 +68,5 @@ pub(crate) fn pack_headers(request: &mut ViewerRequest) {
     let ViewerRequest { rule_effects: Some(effects), headers, .. } = request else { return };
     effects.set.pack(effects.has_credentials, headers);
     headers.metadata.is_unknown_viewer = effects.is_unknown;
+    headers.metadata.is_admitted |= effects.is_authenticated && !effects.has_credentials;
 }

@@ -45,6 +45,26 @@ fn signed(target: &str, signature: &[u8]) -> String {
     format!("{target}{separator}Expires=900000000&Signature={signature}&Key-Pair-Id=signer")
 }
 
+#[test]
+fn viewers_whom_the_edge_has_admitted_share_what_the_origin_calls_public() {
+    let users = serde_json::json!({ "ann": "{SHA}UWuXg/ylF+7L0dBk2i0WUxCxl1k=" });
+    for (target, is_shared, fetches) in [("/video/b", true, 1), ("/b", true, 1), ("/b", false, 3)] {
+        let auth = serde_json::json!({ "users": users, "shared": is_shared });
+        let rules = serde_json::json!([{ "when": { "path": "/b" }, "basic_auth": auth }]);
+        let lab = restricted(|shop| shop.rules = serde_json::from_value(rules).unwrap());
+        lab.origin.by(target, |seen| match seen.headers.contains_key("cookie") {
+            true => Reply::new("cache-control:public, max-age=60", "film"),
+            false => Reply::status(401, "", ""),
+        });
+        let url = if target == "/b" { target.to_owned() } else { good(target) };
+        for session in ["cookie:s=1", "cookie:s=2"] {
+            let password = if target == "/b" { "authorization:Basic YW5uOmdvb2Q=" } else { "" };
+            assert_eq!(lab.ask("e1", Ask::get(&url).with(session).with(password)).body(), "film");
+        }
+        assert_eq!(lab.origin.count(), fetches, "{target} {is_shared}");
+    }
+}
+
 pub(super) fn good(target: &str) -> String {
     signed(target, Stamps::GOOD)
 }

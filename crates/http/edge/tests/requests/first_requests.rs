@@ -15,10 +15,15 @@ fn lines(lab: &Lab) -> Vec<String> {
     lab.origin.seen().iter().map(line).collect()
 }
 
+fn share_if_public(lab: &Lab) {
+    lab.configure(|shop| shop.default_cache_behavior.cache_policy.share_if_public = true);
+}
+
 #[test]
 fn signed_miss_keeps_its_method_range_and_conditions() {
     for (target, signature) in [("/a", "authorization:AWS4 x|"), ("/a?X-Amz-Signature=1", "")] {
         for (lab, edge) in [(Lab::three_tiers(), "e1"), (Lab::alone(), "n1")] {
+            share_if_public(&lab);
             lab.origin.on(target, Reply::new(FRESH, "content"));
             let head = lab.ask(edge, Ask::head(target).with(&format!("{signature}accept:*/*")));
             assert!(head.header("cache-status").ends_with("fwd=bypass; detail=as-sent"));
@@ -33,6 +38,7 @@ fn signed_miss_keeps_its_method_range_and_conditions() {
 #[test]
 fn signed_request_gets_a_fresh_copy_but_does_not_refresh_a_stale_one() {
     let lab = Lab::three_tiers();
+    share_if_public(&lab);
     lab.origin
         .on("/a", Reply::new("cache-control:public, max-age=5, stale-while-revalidate=60", ""));
     lab.ask("e1", Ask::get("/a").with("authorization:x"));

@@ -309,7 +309,7 @@ proptest! {
 fn rehearsal_judges_the_origins_own_headers_of_a_passed_page() {
     let private = json!([{ "set_headers": [{ "name": "Cache-Control", "value": "private" }] }]);
     let lab = lab(&(json!({ "origin_responses": private }), json!({})), "cache-control:s-maxage=9");
-    let request = Request::get("/account", "cookie:session=1");
+    let request = Request::get("/account", "accept:text/html");
     request.send(&lab);
     let (found, got) = rehearse(&lab, &(json!({}), json!({})), || request.send(&lab));
     assert_eq!(got.decision, Decision::Pass);

@@ -24,13 +24,19 @@ fn fetched(lab: &Lab) -> Vec<String> {
 #[test]
 fn all_segments_but_the_first_are_hits_for_one_extra_request() {
     for headers in ["", "range:bytes=0-", "cookie:user=ann"] {
-        let lab = title("cache-control:public, max-age=60");
+        let lab = title("cache-control:public, max-age=60|etag:\"1\"");
         for (number, result) in [(0, "Miss"), (1, "Hit"), (2, "Hit"), (1, "Hit"), (2, "Hit")] {
             let viewer = lab.ask("e1", Ask::get(&format!("/{number}.ts")).with(headers));
             assert_eq!(viewer.body(), number.to_string());
             assert!(viewer.header("x-cache").starts_with(result), "{headers} {number}");
         }
-        assert_eq!(fetched(&lab), ["/0.ts", "/1.ts", "/2.ts", "/3.ts"], "{headers}");
+        // With a cookie, the first segment is confirmed without it.
+        let confirmations = usize::from(headers.starts_with("cookie"));
+        assert_eq!(
+            fetched(&lab)[confirmations..],
+            ["/0.ts", "/1.ts", "/2.ts", "/3.ts"],
+            "{headers}"
+        );
         assert!(lab.origin.seen().iter().all(|it| !it.headers.contains_key("shoal-prefetch")));
     }
 }

@@ -28,7 +28,11 @@ fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
         }
     };
     visit();
-    rehearse(&lab, |shop| shop.default_cache_behavior.cache_policy.cookies = Names::None);
+    rehearse(&lab, |shop| {
+        let policy = &mut shop.default_cache_behavior.cache_policy;
+        policy.cookies = Names::None;
+        policy.share_if_public = true;
+    });
     visit();
     lab.wait(1);
     lab.run();

@@ -148,7 +148,7 @@ pub fn unpack(packed: &HeaderValue) -> HeaderMap {
 }
 
 /// Whether a rule has authenticated the request, for content that is not shared.
-pub(crate) fn has_credentials(headers: &RequestHeaders) -> bool {
+pub fn has_credentials(headers: &RequestHeaders) -> bool {
     let first_word = |packed: &HeaderValue| {
         packed.as_bytes().split(|byte| *byte == b' ').next() == Some(CREDENTIALS.as_bytes())
     };

@@ -202,6 +202,7 @@ fn keys_of_cache_policies() {
         ("cache_temporary_redirects", "true"),
         ("set_cookie", "'strip'"),
         ("share_despite_cookie", "'if-ttl'"),
+        ("share_if_public", "true"),
         ("collapse_timeout_ms", "1"),
         ("viewer_cache_control", "'ignore'"),
     ] {

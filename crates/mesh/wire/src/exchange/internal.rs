@@ -30,6 +30,8 @@ const SOURCE_TAGS: &str = "x-forwarded-shoal-tags";
 const TARGET: &str = "x-forwarded-shoal-target";
 /// Since protocol 7. It is an `ETag`, or empty for [`Accepts::Nothing`].
 const TARGET_ETAG: &str = "x-forwarded-shoal-target-etag";
+/// Since protocol 8.
+const ADMITTED: &str = "x-forwarded-shoal-admitted";
 const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
 const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
 const PREFETCH: &str = "shoal-prefetch";
@@ -62,7 +64,7 @@ fn is_internal(name: &HeaderName) -> bool {
     match name.as_str() {
         RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
         | BACKGROUND | IMAGE | SOURCE_TAGS | REQUEST_ID | PREFETCH | VERSION | BEHAVIOR
-        | ORIGIN | PORT | TARGET | TARGET_ETAG => true,
+        | ORIGIN | PORT | TARGET | TARGET_ETAG | ADMITTED => true,
         _ => name == CONTEXT,
     }
 }
@@ -76,6 +78,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         is_prefetch,
         is_background,
         is_unknown_viewer,
+        is_admitted,
         pool_member,
         rule_headers,
         image,
@@ -99,6 +102,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         (TARGET, redirect_target.as_ref().map(|it| bytes(&it.location.reveal()))),
         (TARGET_ETAG, target_etag),
         (UNKNOWN_VIEWER, is_unknown_viewer.then(|| "1".into())),
+        (ADMITTED, is_admitted.then(|| "1".into())),
         (POOL_MEMBER, pool_member.map(|mark| format!("{mark:016x}").into())),
         (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
         (DELTA_PATH, delta.as_ref().map(|it| it.old_path.as_str().into())),
@@ -143,6 +147,7 @@ pub(super) fn decode(question: &mut Question) {
         is_prefetch: get(PREFETCH).is_some(),
         is_background: get(BACKGROUND).is_some(),
         is_unknown_viewer: get(UNKNOWN_VIEWER).is_some(),
+        is_admitted: get(ADMITTED).is_some(),
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
         image: text(IMAGE).and_then(Transform::parse),
         source_tags: get(SOURCE_TAGS).cloned().map(Arc::new),

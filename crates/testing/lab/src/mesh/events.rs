@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use control::{Command, Tentative};
-use model::{CachePolicy, Effect, Invalidation, LogPosition, Purging, Scope, Tag};
+use model::{CachePolicy, Effect, Invalidation, LogPosition, Purging, Scope, Tag, Tags};
 use policy::rules::purges;
+use ports::{CachedResponse, Demand, Ownership};
 use serde_json::Value;
 use serve::Search;
 
-use super::{DISTRIBUTION, Lab, SECRET, distribution};
+use super::{DISTRIBUTION, Lab, SECRET, distribution, key_of};
 use crate::origin::Gate;
 use crate::stand_ins::Granted;
 
@@ -36,6 +37,18 @@ impl Lab {
         let lab = Lab::three_tiers();
         lab.configure(|shop| *shop = serde_json::from_value(keys).unwrap());
         lab
+    }
+
+    /// Makes every node's copy of `target` one that a release before 0.7 has stored.
+    pub fn forget_confirmation(&self, target: &str) {
+        let key = key_of(target);
+        for store in self.nodes.values().map(|node| &node.world.store) {
+            let Some(entry) = store.find(&key) else { continue };
+            let CachedResponse { object, terms, born_at, .. } = entry.copy().unwrap();
+            let tags = Tags::from_stored(object.tags.marks().to_vec());
+            let old = entry.under(&object.head.unpacked(), tags, *terms, *born_at);
+            store.keep(key, Arc::new(old), Demand { ownership: Ownership::Owned, requests: 1 });
+        }
     }
 
     /// Turns on compression at the edge, with the codings that this cache policy enables.

@@ -23,6 +23,8 @@ pub struct RequestMetadata {
     pub is_background: bool,
     /// Whether its viewer is refused beyond the origin's budget.
     pub is_unknown_viewer: bool,
+    /// Whether the edge has admitted its viewer, by a signature or a rule with `shared`.
+    pub is_admitted: bool,
     /// The member of a pool that its viewer or its object is from, as `policy::pool::mark` names it.
     pub pool_member: Option<u64>,
     /// The headers that rules have set, as `policy::rules::headers` packs them for the cache key.

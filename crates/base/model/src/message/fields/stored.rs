@@ -14,6 +14,7 @@ static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-fro
 static TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
 static POOL_MEMBER: HeaderName = HeaderName::from_static("shoal-member");
 static TARGET_URL: HeaderName = HeaderName::from_static("shoal-target");
+static ANONYMOUS: HeaderName = HeaderName::from_static("shoal-anonymous");
 
 /// The member of a pool that has sent a response. Since protocol 6.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +29,8 @@ pub struct PoolMember {
 #[inline]
 pub fn is_internal(name: &HeaderName) -> bool {
     name.as_str().starts_with("shoal-")
-        && [&IMPLICIT_VARY, &REWRITTEN_FROM, &TEMPLATE, &POOL_MEMBER, &TARGET_URL].contains(&name)
+        && [&IMPLICIT_VARY, &REWRITTEN_FROM, &TEMPLATE, &POOL_MEMBER, &TARGET_URL, &ANONYMOUS]
+            .contains(&name)
 }
 
 /// Removes all of them: from what an origin or a function sends, and from what a viewer gets.
@@ -95,6 +97,21 @@ pub fn set_target_url(response: &mut HeaderMap, hash: HeaderValue) {
 /// That hash.
 pub fn target_url(response: &HeaderMap) -> Option<&HeaderValue> {
     response.get(&TARGET_URL)
+}
+
+/// Notes that the response answers no request with credentials that its own lacked.
+pub fn set_anonymous(response: &mut HeaderMap) {
+    response.insert(&ANONYMOUS, HeaderValue::from_static("1"));
+}
+
+/// Whether it has that note.
+pub fn is_anonymous(response: &HeaderMap) -> bool {
+    response.contains_key(&ANONYMOUS)
+}
+
+/// The same for a copy.
+pub fn is_anonymous_copy(copy: &Fields) -> bool {
+    copy.get(&ANONYMOUS).is_some()
 }
 
 /// Whether the response is an ESI template.

@@ -173,6 +173,7 @@ fn add_cloudfront_keys(written: &mut Value) {
     for (policy, key) in [
         ("cache_policy", "cache_temporary_redirects"),
         ("cache_policy", "forward_host"),
+        ("cache_policy", "share_if_public"),
         ("cache_policy", "min_ttl_overrides_no_cache"),
         ("origin_request_policy", "forward_host"),
         ("origin_request_policy", "vary_by_headers"),
