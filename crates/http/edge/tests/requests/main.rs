@@ -40,6 +40,7 @@ mod rule_responses;
 mod rule_variables;
 mod rewrites;
 mod servers;
+mod sharing;
 mod folders;
 mod guards;
 mod guard_matrix;
