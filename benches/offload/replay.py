@@ -38,6 +38,7 @@ def request(connection: socket.socket, visit: Visit, first: int, buffer: bytearr
     """Checks status and length, discards the body, and returns the head in lower case."""
     size = min(visit.size, MIB)
     wanted = f"Range: bytes={first}-{first + size - 1}\r\n" if visit.is_sliced else ""
+    wanted += "" if visit.session is None else f"Cookie: session={visit.session}\r\n"
     connection.sendall(f"GET {visit.path} HTTP/1.1\r\nHost: shop.test\r\n{wanted}\r\n".encode())
     start = b""
     while b"\r\n\r\n" not in start and (more := connection.recv(2048)):

@@ -4,7 +4,7 @@ import itertools
 import math
 import random
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 KIB = 1024
 MIB = 1024 * KIB
@@ -23,6 +23,7 @@ class Visit:
     path: str
     size: int
     is_sliced: bool = False
+    session: int | None = None
 
 
 def page(name: str, number: int) -> Visit:
@@ -46,6 +47,11 @@ def old_content() -> Iterator[Visit]:
 
 def zipf(content: float) -> Iterator[Visit]:
     return (page("zipf", rank) for rank in ranks(content / MEAN_BYTES))
+
+
+def sessions(content: float) -> Iterator[Visit]:
+    """The requests of `zipf`, each with the cookie of another session."""
+    return (replace(visit, session=number) for number, visit in enumerate(zipf(content)))
 
 
 def shift(content: float) -> Iterator[Visit]:
@@ -96,6 +102,7 @@ def take(visits: Iterator[Visit], size: float) -> list[Visit]:
 WORKLOADS: dict[str, tuple[Callable[[float], Iterator[Visit]], float]] = {
     "fits": (zipf, 0.7),
     "zipf": (zipf, 4),
+    "sessions": (sessions, 4),
     "shift": (shift, 4),
     "crawl": (crawl, 0.7),
     "repeats": (repeats, 0.25),
