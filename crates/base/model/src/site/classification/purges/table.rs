@@ -174,7 +174,7 @@ rows! {
     cookies:         Hard;
     body_bytes_max:  Keep;
     forward_host:    Soft;
-    vary_by_headers: Keep;
+    vary_by_headers: HardIf(|_, is_on: &bool| *is_on);
 }
 
 rows! {

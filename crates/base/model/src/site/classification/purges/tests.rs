@@ -68,7 +68,7 @@ fn narrower_sharing_is_hard_and_a_shorter_lifetime_soft() {
         [{ "trusted_key_groups": ["a"] }, {}, HARD, KEEP],
         [{ "trusted_key_groups": ["a"] }, { "trusted_key_groups": ["b"] }, KEEP, KEEP],
         [{}, { "origin_request_policy": { "headers": "allViewer" } }, HARD, HARD],
-        [{}, { "origin_request_policy": { "vary_by_headers": true } }, KEEP, KEEP],
+        [{}, { "origin_request_policy": { "vary_by_headers": true } }, HARD, KEEP],
         [{}, { "compress": true }, KEEP, KEEP],
     ]);
     check(|behavior| json!({ "default_cache_behavior": behavior }), cases);
