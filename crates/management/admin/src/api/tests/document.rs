@@ -130,7 +130,7 @@ fn elaborate() -> Value {
     written["nextjs_images"] = json!(false);
     written["dns"] = json!("main");
     written["index_file"] = json!("index.html");
-    written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
+    written["origin_responses"] = json!([{ "max_ttl_seconds": 1, "redirect_target": true }]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");
     written["purging"] = json!({
         "allow_from": ["192.0.2.1"], "tag_headers": [{ "name": "xkey", "ignore_case": true }],
