@@ -79,7 +79,14 @@ def move_origin(node, name="demo"):
     """Points the recorded site at this test's origin, which has version 2 of everything."""
     node.mesh.origin.version = 2
     site = node.api(f"/v1/distributions/{name}")
-    site["origins"][0]["http_port"] = node.mesh.origin.server_port
+    [recorded] = site["origins"]
+    moved = recorded | {"http_port": node.mesh.origin.server_port}
+    # Another origin would purge the copies, and another member of a pool does not.
+    members = [recorded | {"id": "recorded"}, moved | {"id": "moved"}]
+    pool = {"id": recorded["id"], "members": ["recorded", "moved"], "balance": "least-requests"}
+    pooled = site | {"origins": members, "origin_groups": [pool]}
+    node.api(f"/v1/distributions/{name}?wait=applied", "PUT", pooled)
+    site["origins"] = [moved]
     node.api(f"/v1/distributions/{name}?wait=applied", "PUT", site)
 
 
