@@ -472,6 +472,7 @@ mod tests {
             is_unknown_viewer: true,
             pool_member: Some(255),
             is_background: false,
+            is_admitted: false,
             request_id: None,
             image: None,
             source_tags: None,
