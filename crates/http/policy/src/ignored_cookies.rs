@@ -99,7 +99,8 @@ mod tests {
             _uetvid _scid _scid_r _ym_uid _ym_d _ym_visorc_12 _hjid _hjSession_12 _hjFirstSeen \
             _hjSessionUser_12 ajs_anonymous_id amplitude_id_0fshop.example AMP_0f12ab34cd \
             AMP_MKTG_0f12ab34cd mp_0f_mixpanel _hp2_id.12 _hp2_ses_props.12 _cb _cb_svref \
-            _chartbeat2 __atuvc";
+            _chartbeat2 __atuvc _gat_rollup __utmzzses _pk_testcookie.1.1fff _ym_metrika_enabled \
+            ajs_group_properties amplitude_idundefinedshop.example amplitude_cookie_test";
         for name in names.split(' ') {
             assert!(is_ignored(&shop, name), "{name}");
         }

@@ -79,20 +79,34 @@ fn is_meant_by(pattern: &str, name: &[u8]) -> bool {
     let is_hex = |text: &[u8]| text.iter().all(u8::is_ascii_hexdigit);
     match start {
         "_ga_" | "_dc_gtm_" | "_chartbeat" => is_id(rest),
-        "_gat" => is_id(after("_gtag").unwrap_or(rest)),
+        // Sites choose the name of a tracker, as in `_gat_rollup`.
+        "_gat" => rest.is_empty() || after("_").is_some_and(|name| !is_of_application(name)),
         "_gac_" => is_id(after("gb").unwrap_or(rest)),
-        "_gcl_" | "__utm" | "__atuv" | "_scid" => rest.len() <= 2 || after("t_").is_some_and(is_id),
+        "_gcl_" | "__atuv" | "_scid" => rest.len() <= 2,
+        "__utm" => rest.len() <= 2 || rest == b"zzses" || after("t_").is_some_and(is_id),
+        "_pk_" if after("testcookie").is_some() => true,
         // Such as `_pk_id.1.1fff`.
         "_pk_" | "_hp2_" => rest.rsplit(|it| *it == b'.').next().is_some_and(is_hex),
         "_uet" => is_any(&["sid", "sid_exp", "vid", "vid_exp", "msclkid"]),
-        "_ym_" => is_any(&["uid", "d", "isad", "hostIndex"]) || after("visorc").is_some_and(is_id),
+        "_ym_" => {
+            is_any(&["uid", "d", "isad", "hostIndex"])
+                || after("visorc").or(after("metrika_enabled")).is_some_and(is_id)
+        }
         "_hj" => rest == b"id" || rest.first().is_some_and(u8::is_ascii_uppercase),
-        "ajs_" => is_any(&["anonymous_id", "user_id", "user_traits", "group_id"]),
-        "amplitude" => after("_id_").is_some(),
+        "ajs_" => {
+            is_any(&["anonymous_id", "user_id", "user_traits", "group_id", "group_properties"])
+        }
+        "amplitude" => after("_id").is_some() || rest == b"_cookie_test",
         "AMP_" => rest == b"TOKEN" || is_hex(after("MKTG_").unwrap_or(rest)),
         "_cb_" => is_any(&["ls", "svref", "cp"]),
         _ => true,
     }
+}
+
+/// Whether `name` has a word by which frameworks call the cookies of a login.
+fn is_of_application(name: &[u8]) -> bool {
+    let name = String::from_utf8_lossy(name).to_lowercase();
+    ["sess", "key", "token", "auth", "remember", "csrf"].iter().any(|word| name.contains(word))
 }
 
 #[cfg(test)]
