@@ -314,6 +314,7 @@ def hub():
     def resolve(request):
         if request.path == "/model/resolve/main/config.json":
             headers = {"ETag": f'"{commits[-1]}"', "X-Repo-Commit": commits[-1]}
+            headers["Last-Modified"] = "Sat, 01 Jan 1994 00:00:00 GMT"
             return 200, headers, commits[-1].encode()
         if request.path != "/team/model/resolve/main/weights.bin":
             return 404, {}, b""
