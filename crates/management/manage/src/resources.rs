@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use control::{Batch, Change, Command, Condition, Refusal, State};
 use control::{document_from_json, document_to_json};
 use model::distribution::Misfit;
+use model::protocol::SHARING;
 use model::resource::{self, Document, Key, Kind, Version};
 use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
 use serde_json::Value;
@@ -165,13 +166,15 @@ impl Session {
                 || document.as_distribution().is_some_and(|one| one.names_policies())
         });
         let sites = state.sites_changed_by(&batch.changes);
+        let members = self.members.peers();
+        let mut outdated = Vec::new();
         if dry_run || has_policies || sites.iter().any(|name| state.distribution(name).is_some()) {
             match state.preview(&batch) {
                 Ok(after) => {
                     check_resolved(&state, &after)?;
                     // The leader finds the same, and logs them.
-                    let purges = after.purges_since(&state, &sites, &batch.purges);
-                    result.outdated = purges.into_iter().map(OutdatedCopies::of).collect();
+                    let purges = after.purges_since(&state, &sites, &batch.purges).into_iter();
+                    outdated.extend(purges.map(|it| follow::for_all_members(&members, it)));
                 }
                 Err(refusal) if dry_run => return Err(self.redact(refusal.into())),
                 // The log decides: this may be the retry of a write that has taken effect.
@@ -183,7 +186,15 @@ impl Session {
         } else {
             result.receipt = Some(self.commit(batch, options).await?);
             self.deposit_dns_credentials(credentials).await?;
+            // A leader of 0.6 adds no purges.
+            if members.iter().any(|it| it.leads.is_some() && it.protocol < Some(SHARING)) {
+                for (number, purge) in outdated.iter().enumerate() {
+                    let options = WriteOptions { level: options.level, ..options.of_part(number) };
+                    self.submit(Command::Invalidate(purge.clone()), &options).await?;
+                }
+            }
         }
+        result.outdated = outdated.into_iter().map(OutdatedCopies::of).collect();
         Ok(result)
     }
 

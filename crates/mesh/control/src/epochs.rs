@@ -13,7 +13,7 @@ pub(crate) mod names;
 
 use imbl::Vector;
 use model::limits::{DIRECTORIES_DEEP_MAX, EPOCHS_MAX, GLOBS_MAX};
-use model::tag::PAGES_MARK;
+use model::tag::{DEFAULT_BEHAVIOR_MARK, PAGES_MARK};
 use model::{Effect, Glob, Host, LogPosition, Path, Scope, Secret};
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -228,6 +228,7 @@ impl<P: Copy + Ord + Default> Purged<P> {
             self.directories.latest(names.directories(self.depths)),
             self.tags.latest(names.tags.marks().iter().copied()),
             self.tags.get(PAGES_MARK).filter(|_| !names.tags.is_versioned()),
+            self.tags.get(DEFAULT_BEHAVIOR_MARK).filter(|_| !names.tags.is_by_pattern()),
         ];
         let purges = marks.into_iter().flatten().chain(globs.map(|pattern| pattern.last));
         purges.fold(self.floor, P::max)

@@ -19,7 +19,7 @@ use crate::Follow;
 use crate::apply::split_outcomes;
 use crate::decoded::fingerprint;
 use crate::denials::Denied;
-use crate::downgrade::begins_owners;
+use crate::downgrade::{begins_owners, for_all_members};
 use crate::encoding::{decode_envelope, encode_envelope};
 use crate::ports::ProposeError;
 use crate::queue::{Queue, Unanswered, Waiting};
@@ -126,7 +126,10 @@ fn admit(node: &Follow, commands: Vec<Decoded>) -> Vec<Admitted> {
                     let (id, purge) = match added {
                         AddedPurge::Flush(purge) => (CommandId::of_change(node.host.dice()), purge),
                         // It is listed and audited like an operator's.
-                        AddedPurge::Outdated(purge) => (CommandId(node.host.dice()), purge),
+                        AddedPurge::Outdated(purge) => {
+                            let purge = for_all_members(&node.members.peers(), purge);
+                            (CommandId(node.host.dice()), purge)
+                        }
                     };
                     (encode_envelope(id, None, &Command::Invalidate(purge)), None)
                 }));

@@ -12,7 +12,7 @@ use control::rollouts::Step;
 use control::{
     Actor, Batch, Change, Command, CommandId, DowngradeError, Envelope, Fingerprint, State,
 };
-use model::protocol::{DNS_PROVIDERS_PROTOCOL, IMAGE_URLS_PROTOCOL, Requirement};
+use model::protocol::{DNS_PROVIDERS_PROTOCOL, IMAGE_URLS_PROTOCOL, Requirement, SHARING};
 use model::resource::Document;
 use model::{Invalidation, Moment, Scope};
 use policy::rules::purges::before_protocol_7;
@@ -146,6 +146,11 @@ fn encode_for(
 /// Whether purges must be those of [`before_protocol_7`].
 pub fn needs_older_purges(state: &State, members: &[Peer]) -> bool {
     !state.has_path_purges() && behind(members, IMAGE_URLS_PROTOCOL).is_some()
+}
+
+/// The `purge` that goes with a change of settings, so that all `members` apply it.
+pub fn for_all_members(members: &[Peer], purge: Invalidation) -> Invalidation {
+    if behind(members, SHARING).is_some() { purge.without_behaviors() } else { purge }
 }
 
 /// `command` with the purges for nodes before protocol 7, if these differ.

@@ -66,7 +66,7 @@ pub use apply::{ApplyError, Barrier, Needs, Replica, read_outcome};
 pub use concurrent::join_all;
 pub use confirm::{Confirm, confirm};
 pub use denials::{Denials, Denied};
-pub use downgrade::{OWNERS_PROTOCOL, needs_older_purges};
+pub use downgrade::{OWNERS_PROTOCOL, for_all_members, needs_older_purges};
 pub use enlist::leave;
 pub use error::SubmitError;
 pub use flushes::Flushes;

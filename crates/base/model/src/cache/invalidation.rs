@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::glob::Glob;
 use crate::name::{DistributionName, Invalid};
 use crate::protocol::{IMAGE_URLS_PROTOCOL, Requirement};
-use crate::tag::Tag;
+use crate::tag::{DEFAULT_BEHAVIOR, Tag};
 use crate::url::{Host, Path, Url, spelling};
 
 /// What a purge covers within one site. Without a host it covers every host of the
@@ -186,6 +186,9 @@ impl fmt::Display for Scope {
             Scope::Url { path, .. } | Scope::Path { path, .. } => write!(f, "{path}"),
             Scope::Prefix { directory, .. } => write!(f, "{directory}*"),
             Scope::Glob { pattern, .. } => write!(f, "{pattern}"),
+            Scope::Tag(tag) if tag.as_str() == DEFAULT_BEHAVIOR => {
+                f.write_str("the default behavior")
+            }
             Scope::Tag(tag) => write!(f, "tag {tag}"),
             Scope::Host(_) | Scope::All => f.write_str("/*"),
             Scope::Pages => f.write_str("all but versioned files"),

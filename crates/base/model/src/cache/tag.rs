@@ -19,17 +19,23 @@ pub const VERSIONED: &str = "shoal:versioned";
 pub const KEPT: &str = "shoal:kept";
 /// The tag of a versioned file that was fetched with credentials, and so is never kept.
 pub const CREDENTIALED: &str = "shoal:credentialed";
+/// A purge of this tag covers all copies that no behavior with a path pattern has fetched.
+pub const DEFAULT_BEHAVIOR: &str = "shoal:default-behavior";
 
 /// These marks need no secret, and come last in [`Tags`].
 const VERSIONED_MARK: u64 = u64::MAX;
 const KEPT_MARK: u64 = u64::MAX - 1;
 /// The mark under which a purge of all copies without [`VERSIONED`] is recorded.
 pub const PAGES_MARK: u64 = u64::MAX - 2;
-/// These two come first. A copy has this one if a release before 0.7 may have fetched it with a
+/// The mark under which a purge of [`DEFAULT_BEHAVIOR`] is recorded.
+pub const DEFAULT_BEHAVIOR_MARK: u64 = u64::MAX - 3;
+/// These three come first. A copy has this one if a release before 0.7 may have fetched it with a
 /// viewer's credentials.
 const UNCONFIRMED_MARK: u64 = 0;
 /// All other copies have this one on a disk.
 const CONFIRMED_MARK: u64 = 1;
+/// A behavior with a path pattern has fetched the copy.
+const PATTERN_MARK: u64 = 2;
 
 /// One tag: printable ASCII without space or comma, compared byte by byte.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -62,6 +68,7 @@ fn mark(secret: &Secret, tag: &str) -> u64 {
     match tag {
         VERSIONED => VERSIONED_MARK,
         KEPT => KEPT_MARK,
+        DEFAULT_BEHAVIOR => DEFAULT_BEHAVIOR_MARK,
         tag => secret.mark(tag),
     }
 }
@@ -116,10 +123,20 @@ impl Tags {
         Tags::from_marks([self.marks(), &[UNCONFIRMED_MARK]].concat())
     }
 
-    /// The same tags once the origin has confirmed it.
+    /// Whether they are those of a copy that a behavior with a path pattern has fetched.
+    pub fn is_by_pattern(&self) -> bool {
+        self.marks().iter().take(2).any(|mark| *mark == PATTERN_MARK)
+    }
+
+    /// The same tags for such a copy.
+    pub fn by_pattern(&self) -> Tags {
+        Tags::from_marks([self.marks(), &[PATTERN_MARK]].concat())
+    }
+
+    /// Those that a copy keeps when it is revalidated: none about how it was fetched.
     pub fn confirmed(&self) -> Tags {
         let marks = self.marks().iter().copied();
-        Tags::from_marks(marks.filter(|mark| *mark > CONFIRMED_MARK).collect())
+        Tags::from_marks(marks.filter(|mark| *mark > PATTERN_MARK).collect())
     }
 
     /// The marks for a disk.
@@ -142,11 +159,15 @@ impl Tags {
         Tags::from_marks([self.marks(), other.marks()].concat())
     }
 
-    /// The tags of what is made of two objects. A purge of pages covers it if it covers either.
+    /// The tags of what is made of two objects. A purge of pages or of the default behavior covers
+    /// it if it covers either.
     pub fn merge(&self, other: &Tags) -> Tags {
         let is_versioned = self.is_versioned() && other.is_versioned();
         let mut marks = [self.marks(), other.marks()].concat();
         marks.retain(|mark| is_versioned || *mark != VERSIONED_MARK);
+        if !self.is_by_pattern() || !other.is_by_pattern() {
+            marks.retain(|mark| *mark != PATTERN_MARK);
+        }
         Tags::from_marks(marks)
     }
 }

@@ -97,7 +97,7 @@ pub fn describe(
         age: age.as_secs(),
         ttl: copy.terms.ttl_at(age),
         etag: String::from_utf8_lossy(head.headers.get(&ETAG).unwrap_or_default()).into_owned(),
-        tags: tags.marks().len() as u32,
+        tags: tags.confirmed().marks().len() as u32,
         as_of: head.as_of,
         is_softened: status == PurgeStatus::Soft,
         purged: last_purge.filter(|_| status == PurgeStatus::Hard),

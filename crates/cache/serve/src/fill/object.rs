@@ -174,6 +174,8 @@ impl<'a> FillTask<'a> {
         let Resolved { requested_url, stored_url, .. } = &self.request.resolved;
         let tags =
             caching::tags(state.secret(), &requested_url.host, &head.headers).unwrap_or_default();
+        let has_pattern = self.request.behavior().path_pattern.is_some();
+        let tags = if has_pattern { tags.by_pattern() } else { tags };
         match states_lifetime {
             true => tags,
             false => tags.union(&Tags::from_marks(Guessed::marks_of(state.secret(), stored_url))),

@@ -2,8 +2,8 @@
 
 use control::{Batch, Change, Command};
 use lab::{Gate, Lab, Reply};
-use model::Distribution;
 use model::origin::OriginPath;
+use model::{CacheBehavior, Distribution};
 use ports::OriginError;
 
 const WINDOWS: &str = "cache-control:max-age=600, stale-while-revalidate=600, stale-if-error=600";
@@ -73,4 +73,34 @@ fn request_from_before_the_change_leaves_no_copy_by_the_old_settings() {
             assert_eq!(lab.get("e1", "/a").body(), "new");
         }
     }
+}
+
+#[test]
+fn change_of_the_default_behavior_spares_the_others_until_they_are_removed() {
+    let pattern = |text: &str| serde_json::from_value(text.into()).unwrap();
+    let lab = Lab::three_tiers();
+    lab.configure(|site| {
+        let path_pattern = Some(pattern("/video/*"));
+        site.cache_behaviors =
+            vec![CacheBehavior { path_pattern, ..site.default_cache_behavior.clone() }];
+    });
+    let lines = "cache-control:max-age=600|etag:\"1\"";
+    lab.origin.otherwise(move |seen| Reply::new(lines, "body").or_not_modified(seen));
+    let fetches = || {
+        ["/a", "/video/a"].map(|path| {
+            let before = lab.origin.count();
+            lab.get("e1", path).body();
+            lab.origin.count() - before
+        })
+    };
+    let shorten = |site: &mut Distribution| {
+        site.default_cache_behavior.cache_policy.max_ttl_seconds -= 1;
+    };
+    assert_eq!(fetches(), [1, 1]);
+    change(&lab, shorten);
+    assert_eq!(fetches(), [1, 0]);
+    change(&lab, |site| site.cache_behaviors[0].path_pattern = Some(pattern("/b/*")));
+    assert_eq!(fetches(), [0, 1]);
+    change(&lab, shorten);
+    assert_eq!(fetches(), [1, 1]);
 }

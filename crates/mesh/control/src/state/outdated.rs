@@ -47,7 +47,12 @@ impl State {
             // The candidate of a rollout that has ended may have stored copies for both versions.
             let candidate = before.candidate(name).filter(|_| self.candidate(name).is_none());
             for old in before.distribution(name).into_iter().chain(candidate.map(|it| it.1)) {
-                purges.extend(new.purges_after(old));
+                let found = new.purges_after(old).into_iter();
+                // CloudFront's API may have removed a behavior, and kept its copies.
+                match self.record_of(&name.into()) {
+                    Some(_) => purges.extend(found.map(Invalidation::without_behaviors)),
+                    None => purges.extend(found),
+                }
             }
         }
         purges

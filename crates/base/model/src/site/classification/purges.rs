@@ -17,6 +17,8 @@ use crate::limits::SCOPES_MAX;
 use crate::origin::{Origin, OriginGroup};
 use crate::origin_response::OriginResponseRule;
 use crate::rollout::behavior_transitions;
+use crate::rule::PathWildcard;
+use crate::tag::{DEFAULT_BEHAVIOR, Tag};
 
 /// What a change means for the copies from before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +42,8 @@ impl Distribution {
     /// one. Both sites must have the values of their named policies.
     pub fn purges_after(&self, old: &Distribution) -> Vec<Invalidation> {
         let mut changes = of_behaviors(old, self);
+        let newly_bypassed = table::newly_bypassed(old, self);
+        changes.extend(newly_bypassed.into_iter().map(|path| (Impact::Hard, of_rule_path(path))));
         // A rollout that changes one of these gives all behaviors copies of their own.
         if old.version == self.version {
             changes.extend(of_chosen_origins(old, self));
@@ -66,6 +70,18 @@ impl Distribution {
     }
 }
 
+impl Invalidation {
+    /// The same purge for nodes or copies that cannot tell the default behavior from the others.
+    pub fn without_behaviors(self) -> Invalidation {
+        let names_behavior = self.scopes.contains(&default_behavior());
+        Invalidation { scopes: if names_behavior { vec![Scope::All] } else { self.scopes }, ..self }
+    }
+}
+
+fn default_behavior() -> Scope {
+    Scope::Tag(Tag::parse(DEFAULT_BEHAVIOR).expect("the constant is a tag"))
+}
+
 fn of_behaviors(old: &Distribution, new: &Distribution) -> Vec<(Impact, Vec<Scope>)> {
     let of_site = Distribution::impact(old, new);
     let mut changes = Vec::new();
@@ -80,7 +96,11 @@ fn of_behaviors(old: &Distribution, new: &Distribution) -> Vec<(Impact, Vec<Scop
                 choices.filter(|id| old.origin_ids().any(|it| it == *id)).map(|id| (id, id)),
             );
             let of_origins = ids.into_iter().map(|(from, to)| of_origins((old, from), (new, to)));
-            of_origins.fold(of_site.max(CacheBehavior::impact(before, after)), Impact::max)
+            let impact = of_site.max(CacheBehavior::impact(before, after));
+            // Until they are revalidated, no purge of the default behavior covers these copies.
+            let joins_default = before.path_pattern.is_some() && after.path_pattern.is_none();
+            let least = if joins_default { Impact::Soft } else { Impact::Keep };
+            of_origins.fold(impact.max(least), Impact::max)
         } else if old.version == new.version {
             // These paths return to cache keys whose copies may be older than `old`.
             Impact::Hard
@@ -91,8 +111,10 @@ fn of_behaviors(old: &Distribution, new: &Distribution) -> Vec<(Impact, Vec<Scop
         // Either pattern covers the paths that match both.
         let patterns = [before, after].into_iter().filter_map(|it| it.path_pattern.as_ref());
         let pattern = patterns.map(|it| it.as_str()).max_by_key(|it| it.len());
-        changes.push((impact, scopes(pattern.unwrap_or("*"))));
+        changes.push((impact, pattern.map_or_else(|| vec![default_behavior()], scopes)));
     }
+    let of_all = changes.iter().map(|(impact, _)| *impact).min();
+    changes.extend(of_all.map(|impact| (impact, vec![Scope::All])));
     changes
 }
 
@@ -111,6 +133,11 @@ fn of_chosen_origins(old: &Distribution, new: &Distribution) -> Vec<(Impact, Vec
         }
     }
     changes
+}
+
+/// The scopes of a rule with this path, or without one.
+fn of_rule_path(path: Option<&PathWildcard>) -> Vec<Scope> {
+    path.map_or_else(|| vec![Scope::All], |path| scopes(path.canonical()))
 }
 
 /// Compares two origins or groups, each given by its site and id.

@@ -343,12 +343,20 @@ fn header_names(old: &Origin, new: &Origin) -> Impact {
     only_if(gains(&old, &new) || gains(&new, &old), Impact::Soft)
 }
 
-/// These rules also match other spellings of their paths, such as another case, which no scope but
-/// the whole site covers.
+/// A guard also matches other spellings of its paths, such as another case, which no scope but the
+/// whole site covers.
 fn rules(old: &Distribution, new: &Distribution) -> Impact {
-    let shares_less = gains(&requests(new, Sharing::Wider), &requests(old, Sharing::Wider));
-    let bypasses_more = gains(&requests(old, Sharing::Narrower), &requests(new, Sharing::Narrower));
-    only_if(shares_less || bypasses_more, Impact::Hard)
+    only_if(gains(&requests(new, Sharing::Wider), &requests(old, Sharing::Wider)), Impact::Hard)
+}
+
+/// The paths for which `new` keeps further requests out of the cache; `None` stands for all.
+pub(super) fn newly_bypassed<'a>(
+    old: &Distribution,
+    new: &'a Distribution,
+) -> Vec<Option<&'a PathWildcard>> {
+    let before = requests(old, Sharing::Narrower);
+    let after = requests(new, Sharing::Narrower).into_iter();
+    after.filter(|it| !before.contains(it)).map(|(path, _)| path).collect()
 }
 
 /// What a rule does to the sharing of responses.
@@ -398,8 +406,9 @@ fn sharing(rule: &Rule) -> Option<Sharing> {
         challenge: _,
         purge_tags: _,
     } = rule;
-    // The copies of a URL that always bypasses the cache are no longer read.
+    // The copies of a URL that always bypasses the cache are no longer read. All are from a `GET`.
     let by_url = Conditions {
+        method: when.method.clone(),
         host: when.host.clone(),
         path: when.path.clone(),
         path_regex: when.path_regex.clone(),

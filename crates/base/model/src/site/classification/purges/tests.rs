@@ -139,12 +139,14 @@ fn only_the_paths_whose_behavior_changes_are_purged() {
     let png = ttl("*.png", 60);
     let cases = json!([
         [[ttl("/api/*", 9), png], [ttl("/api/*", 1), png], "soft /api/*", KEEP],
-        [[], [png], "soft /*.png /*.png?*", KEEP],
-        [[], [ttl("/me", 0), ttl("v?/a+b*", 1)], "hard /me /me?*, soft /v*/a*b*", KEEP],
+        [[], [png], "soft /*.png /*.png?*", "soft /*.png /*.png?*"],
+        [[], [ttl("/me", 0), ttl("v?/a+b*", 1)], "hard /me /me?*, soft /v*/a*b*", "soft /v*/a*b*"],
         [[png, ttl("/api/v1/*", 1)], [ttl("/api/v1/*", 1), png], "soft /api/v1/*", KEEP],
-        [[], [ttl("/1*2*3*4*5*6*7*8*9*", 1)], SOFT, KEEP],
+        [[], [ttl("/1*2*3*4*5*6*7*8*9*", 1)], SOFT, SOFT],
     ]);
     check(|behaviors| json!({ "cache_behaviors": behaviors }), cases);
+    let keys = |policy| json!({ "default_cache_behavior": { "cache_policy": policy }, "cache_behaviors": [png] });
+    check(keys, json!([[{}, { "max_ttl_seconds": 5 }, "soft the default behavior", KEEP]]));
 }
 
 #[test]
@@ -154,6 +156,7 @@ fn rules_purge_if_fewer_viewers_share() {
         json!([{ "when": { "path": path }, "forward_auth": auth }])
     };
     let shared = guard(json!("/a/*"), "http://auth/", true);
+    let with_session = json!({ "path": "/me/*", "cookie": { "session": "*" } });
     let cases = json!([
         [shared, guard(json!("/a/*"), "http://auth/", false), HARD, KEEP],
         [shared, [], HARD, KEEP],
@@ -161,6 +164,8 @@ fn rules_purge_if_fewer_viewers_share() {
         [shared, guard(json!("/a/*"), "http://other/", true), KEEP, KEEP],
         [[], [{ "when": { "cookie": { "session": "*" } }, "bypass_cache": true }], HARD, KEEP],
         [[], [{ "when": { "path": "/cart" }, "bypass_cache": true }], KEEP, KEEP],
+        [[], [{ "when": { "path": "/v2/*", "method": "HEAD" }, "bypass_cache": true }], KEEP, KEEP],
+        [[], [{ "when": with_session, "bypass_cache": true }], "hard /me/*", KEEP],
         [[], [{ "when": { "path": "/a" }, "block": true }], KEEP, KEEP],
     ]);
     check(|rules| json!({ "rules": rules }), cases);
