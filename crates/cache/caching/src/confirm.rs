@@ -30,17 +30,19 @@ pub enum Confirmation {
     Same(HeaderMap),
     /// A 304 lacks headers that are needed to tell.
     Incomplete,
+    /// Nothing differs, but a script that makes a file for each viewer might send the same.
+    Unproven,
     /// It is another one, or is refused.
     Different,
 }
 
-/// Whether a response is HTML, JSON or XML, which applications make for each request.
+/// Whether a response is HTML, JSON, XML or Markdown, which applications make for each request.
 pub fn is_page(response: &HeaderMap) -> bool {
     let value = response.get(CONTENT_TYPE).and_then(|it| it.to_str().ok()).unwrap_or_default();
     let essence = value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     let has_ending = |ending| essence.ends_with(ending);
     // Next.js sends the parts of its pages as `text/x-component`.
-    ["html", "json", "/xml", "+xml", "/x-component"].into_iter().any(has_ending)
+    ["html", "json", "/xml", "+xml", "/markdown", "/x-component"].into_iter().any(has_ending)
         && !essence.starts_with("image/")
 }
 
@@ -60,13 +62,26 @@ pub fn names_version(held: &HeaderMap, answer: &HeaderMap) -> bool {
     }
 }
 
-/// Compares the file `held` with the `answer` to a conditional `GET` or a `HEAD` for all of it.
-pub fn confirm(held: &HeaderMap, status: StatusCode, answer: &HeaderMap) -> Confirmation {
+/// Compares the file `held` with the `answer` to a conditional `GET` for all of it, or to the `HEAD`
+/// that `follows_304`.
+pub fn confirm(
+    held: &HeaderMap,
+    status: StatusCode,
+    answer: &HeaderMap,
+    follows_304: bool,
+) -> Confirmation {
     let is_known = |name: &HeaderName| is_impersonal(name) || answer.contains_key(name);
     match status {
         StatusCode::NOT_MODIFIED if names_version(held, answer) && held.keys().all(is_known) => {}
         StatusCode::NOT_MODIFIED => return Confirmation::Incomplete,
-        StatusCode::OK if is_same_file(held, answer) => {}
+        StatusCode::OK if is_same_file(held, answer) => {
+            // A script often sends its own date, so a date is no proof.
+            let has_lengths = whole_length(held).and(crate::stated_length(answer)).is_some();
+            let proofs = [held.contains_key(ETAG), has_lengths, follows_304];
+            if proofs.into_iter().filter(|holds| *holds).count() < 2 {
+                return Confirmation::Unproven;
+            }
+        }
         _ => return Confirmation::Different,
     }
     // The viewer's session must not be replaced by a stranger's.
@@ -91,9 +106,13 @@ pub fn is_impersonal(name: &HeaderName) -> bool {
 
 fn is_same_file(held: &HeaderMap, whole: &HeaderMap) -> bool {
     let agrees = |name: &HeaderName| held.get_all(name).iter().eq(whole.get_all(name));
-    let length = crate::stated_part(held).map(|part| part.length).or(crate::stated_length(held));
+    let length = whole_length(held);
     [CONTENT_ENCODING, CONTENT_TYPE, ETAG, LAST_MODIFIED].iter().all(agrees)
         && length.zip(crate::stated_length(whole)).is_none_or(|(ours, theirs)| ours == theirs)
+}
+
+fn whole_length(held: &HeaderMap) -> Option<u64> {
+    crate::stated_part(held).map(|part| part.length).or(crate::stated_length(held))
 }
 
 #[cfg(test)]
@@ -102,7 +121,7 @@ mod tests {
     use crate::testing::{EARLIER, NOON, fields};
 
     fn verdict(held: &str, status: u16, answer: &str) -> Confirmation {
-        confirm(&fields(held), StatusCode::from_u16(status).unwrap(), &fields(answer))
+        confirm(&fields(held), StatusCode::from_u16(status).unwrap(), &fields(answer), true)
     }
 
     #[test]
@@ -121,6 +140,23 @@ mod tests {
         assert_eq!(verdict(&held, 304, ""), Confirmation::Incomplete);
         let older = format!("last-modified:{EARLIER}");
         assert_eq!(verdict(&held, 200, &older), Confirmation::Different);
+    }
+
+    #[test]
+    fn a_200_needs_two_of_a_tag_a_length_and_a_304() {
+        let date = format!("last-modified:{NOON}");
+        for (lines, follows_304, is_same) in [
+            (format!("{date}|content-length:9"), false, false),
+            (date.clone(), true, false),
+            ("etag:\"1\"".to_owned(), false, false),
+            (format!("{date}|content-length:9"), true, true),
+            ("etag:\"1\"|content-length:9".to_owned(), false, true),
+        ] {
+            let head = fields(&lines);
+            let expected =
+                if is_same { Confirmation::Same(head.clone()) } else { Confirmation::Unproven };
+            assert_eq!(confirm(&head, StatusCode::OK, &head, follows_304), expected, "{lines}");
+        }
     }
 
     #[test]

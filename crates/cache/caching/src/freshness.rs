@@ -156,10 +156,12 @@ impl<'a> Rules<'a> {
     }
 
     /// Whether the site gives a lifetime to a response with `status` that states none. The policy's
-    /// default and minimum are meant for content.
+    /// default and minimum are meant for content, and a custom page says nothing about whom a 4xx is
+    /// for.
     pub(crate) fn gives_lifetime(&self, status: StatusCode) -> bool {
         let by_policy = self.policy.default_ttl_seconds > 0 || self.policy.min_ttl_seconds > 0;
-        self.error_min_ttl.or(self.default_ttl).is_some()
+        self.default_ttl.is_some()
+            || self.error_min_ttl.is_some() && status.is_server_error()
             || by_policy && status < StatusCode::BAD_REQUEST
     }
 }

@@ -368,8 +368,7 @@ fn is_bound_to_its_request(status: StatusCode) -> bool {
 }
 
 /// Whether a status is about an error in this one request: a correct request for the same URL would
-/// get another response. Such an error is shared only with an explicit lifetime or a custom error
-/// response.
+/// get another response. Such an error is shared only if the origin or the site gives it a lifetime.
 fn is_about_the_request(status: StatusCode) -> bool {
     matches!(status.as_u16(), 400 | 405 | 413 | 414 | 431)
 }

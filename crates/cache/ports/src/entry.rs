@@ -299,7 +299,7 @@ impl CachedResponse {
             return false;
         }
         let is_restricted =
-            self.sets_cookie() || stored::is_anonymous_copy(&self.object.head.headers);
+            self.sets_cookie() || stored::anonymous_copy(&self.object.head.headers).is_some();
         self.read_at.set_bits(if is_restricted { 0 } else { UNRESTRICTED });
         is_restricted
     }

@@ -290,7 +290,8 @@ impl Context<'_> {
         if skips_fill(request, || is_uncacheable) {
             return Ok(Step::Pass);
         }
-        if is_uncacheable {
+        // Another viewer's response would probably not be shared, and two waits outlast the timeout.
+        if is_uncacheable || attempt.is_reload && request.has_credentials() {
             attempt.coalescing = Coalescing::Alone;
         }
         if !attempt.has_compared

@@ -89,6 +89,9 @@ pub const WAITERS_PER_RETRY: usize = 10;
 pub const RELOADS_MAX: usize = 10;
 /// The window in which reloads are counted.
 pub const RELOAD_WINDOW: Duration = Duration::from_secs(1);
+/// A reload gets the copy if the origin is silent for this long. A far or busy one takes a second or
+/// two.
+pub const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bytes of the largest segment that is prefetched: ten seconds at 25 Mbit/s.
 pub const PREFETCH_BYTES_MAX: u64 = 32 * 1024 * 1024;
 /// How long an edge remembers that it has prefetched a segment: longer than any segment plays.

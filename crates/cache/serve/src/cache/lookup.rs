@@ -348,8 +348,8 @@ fn meets_restrictions(
     fields: &[HeaderName],
 ) -> bool {
     (!copy.sets_cookie() || request.behavior().cache_policy.set_cookie == SetCookie::Share)
-        && (!stored::is_anonymous_copy(&copy.object.head.headers)
-            || request.is_anonymous_beyond(fields))
+        && stored::anonymous_copy(&copy.object.head.headers)
+            .is_none_or(|kind| request.takes_anonymous(kind, fields))
 }
 
 /// Whether it is a versioned file that all origins may read, whichever has asked for it.

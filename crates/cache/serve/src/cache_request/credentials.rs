@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use caching::{Obstacles, Unstorable};
 use http::{HeaderMap, HeaderName, StatusCode};
+use model::fields::stored::{Anonymous, CONTEXT};
 use model::object::Head;
 
 use super::CacheRequest;
@@ -34,10 +35,18 @@ impl CacheRequest {
             && !caching::states_lifetime(&response(), &self.behavior().cache_policy)
     }
 
-    /// Whether it has no credentials that the request for a copy lacked, which `fields` select.
-    pub(crate) fn is_anonymous_beyond(&self, fields: &[HeaderName]) -> bool {
-        self.headers.metadata.is_admitted
-            || !self.obstacles().has_credentials() && self.is_selected_by(fields)
+    /// Whether a response to an anonymous request, which `fields` select, may answer it.
+    pub(crate) fn takes_anonymous(&self, kind: Anonymous, fields: &[HeaderName]) -> bool {
+        let has_credentials = self.obstacles().has_credentials();
+        match kind {
+            _ if self.headers.metadata.is_admitted => true,
+            Anonymous::Uncompared => !has_credentials && self.is_selected_by(fields),
+            // The comparison says nothing about a client that sends a key in another header.
+            Anonymous::Compared => {
+                let is_known = |name: &HeaderName| *name == CONTEXT || fields.contains(name);
+                has_credentials || self.shared().selecting().iter().all(is_known)
+            }
+        }
     }
 
     /// The request without the credentials that are not in its cache key.

@@ -153,7 +153,7 @@ impl CacheRequest {
                 || caching::has_added_tag(&head.headers, model::tag::VERSIONED)
                     && caching::kept::allows_any_origin(&head.headers))
             && !self.distrusts(head.status, || Cow::Borrowed(&head.headers))
-            && (!stored::is_anonymous(&head.headers) || self.is_anonymous_beyond(&fields))
+            && stored::anonymous(&head.headers).is_none_or(|it| self.takes_anonymous(it, &fields))
             && self.target().is_none_or(|it| caching::redirect::accepts(it, &head.headers))
     }
 }

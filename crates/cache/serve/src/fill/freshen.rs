@@ -4,15 +4,16 @@
 
 use std::sync::Arc;
 
+use caching::confirm::is_impersonal;
 use caching::{Terms, Unstorable};
-use model::fields::stored;
+use model::fields::{remove_where, stored};
 use model::limits::COOKIE_COMPARISON_MEMORY;
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 use ports::account::Source;
 use ports::entry::proof::Proof;
 use ports::{Entry, entry};
-use wire::exchange::Failure;
+use wire::exchange::{Failure, Privacy};
 
 use super::revalidate::{self, Confirmed};
 use super::{FillTask, Step, object, sample};
@@ -81,6 +82,14 @@ impl FillTask<'_> {
         let object = &entry.copy()?.object;
         let stored = object.head.unpacked();
         let mut head = Head { as_of, ..caching::freshen(&stored, &answer.head) };
+        let is_complete = answer.head.status == http::StatusCode::NOT_MODIFIED
+            && answer.privacy == Privacy::Shared
+            && self.request.target().is_none();
+        if object.tags.is_unconfirmed() && is_complete {
+            // Further headers may be those of the viewer who has fetched the copy.
+            let news = &answer.head.headers;
+            remove_where(&mut head.headers, |it| !is_impersonal(it) && !news.contains_key(it));
+        }
         proof.into_iter().for_each(|proof| proof.weaken(&mut head, self.world.host.now()));
         // The stored fields may depend on all headers that have selected the copy so far.
         let implicit = [&stored, &answer.head].map(|head| caching::implicit_vary(&head.headers));

@@ -12,7 +12,9 @@ use futures_util::FutureExt;
 use futures_util::future::Either;
 use http::StatusCode;
 use http::header::{ACCEPT, SET_COOKIE};
-use model::fields::{remove_where, stored};
+use model::fields::remove_where;
+use model::fields::stored::{self, Anonymous};
+use model::limits::origins::RELOAD_TIMEOUT;
 use model::limits::{COMPARISON_WAIT, COOKIE_COMPARISON_MEMORY};
 use model::object::Head;
 use model::tag::CREDENTIALED;
@@ -20,6 +22,7 @@ use ports::Body;
 use wire::exchange::Privacy;
 
 use super::{FillTask, sample};
+use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
 use crate::limits::comparisons;
 use crate::origin::{self, Known};
@@ -36,8 +39,12 @@ impl FillTask<'_> {
     pub(super) async fn decide_sharing(&mut self, answer: &mut UpstreamResponse) {
         let request = self.request;
         if answer.head.status == StatusCode::NOT_MODIFIED {
-            if request.has_credentials() {
-                Box::pin(self.confirm_copy(answer)).await;
+            let copy = self.stale().and_then(|entry| entry.copy());
+            let is_unconfirmed = copy.is_some_and(|it| it.object.tags.is_unconfirmed());
+            if request.has_credentials() || is_unconfirmed {
+                let is_shared = Box::pin(self.confirm_copy(answer)).await.is_some();
+                // Not even this viewer may get a copy that was perhaps made for another.
+                self.revalidation.take_if(|_| is_unconfirmed && !is_shared);
             }
             return;
         }
@@ -58,16 +65,18 @@ impl FillTask<'_> {
             return;
         }
         let is_page = confirm::is_page(&head.headers);
-        if is_page || !head.status.is_success() {
+        let is_asset = !is_page && self.request.shared().is_for_subresource();
+        // Another type at the URL of a page is the answer to another `Accept`.
+        let has_page = || lookup::selectors(self.world, &self.request.key).contains(&ACCEPT);
+        if is_page || !head.status.is_success() || !is_asset && has_page() {
             let mut names = caching::implicit_vary(&head.headers);
             names.push(ACCEPT);
             stored::set_implicit_vary(&mut head.headers, &names);
         }
-        let is_asset = !is_page && self.request.shared().is_for_subresource();
         let is_compared = self.expected().is_some_and(|it| !it.is_refresh());
-        let is_anonymous = || !self.request.obstacles().has_credentials();
-        if head.status.is_success() && !is_asset && !is_compared && is_anonymous() {
-            stored::set_anonymous(&mut head.headers);
+        let kind = if is_compared { Anonymous::Compared } else { Anonymous::Uncompared };
+        if head.status.is_success() && !is_asset && !self.request.obstacles().has_credentials() {
+            stored::set_anonymous(&mut head.headers, kind);
         }
     }
 
@@ -93,33 +102,61 @@ impl FillTask<'_> {
         held.privacy = Privacy::Shared;
     }
 
-    /// The same for the stale copy, which `answer` has confirmed for credentials.
-    async fn confirm_copy(&mut self, answer: &mut UpstreamResponse) {
+    /// The same for the stale copy, which `answer` has confirmed for this request.
+    async fn confirm_copy(&mut self, answer: &mut UpstreamResponse) -> Option<()> {
         let FillTask { world, request, .. } = *self;
-        let Some(copy) = self.stale().and_then(|entry| entry.copy()) else { return };
+        let copy = self.stale()?.copy()?;
         let old = copy.object.head.unpacked();
         let new = caching::freshen(&old, &answer.head);
         let storability = request.storability(new.status, &new.headers);
         let is_unconfirmed = copy.object.tags.is_unconfirmed();
         let is_due = (storability.is_public || is_unconfirmed)
-            && caching::matches(&old.headers, &answer.head.headers)
             && is_confirmable(request, &new, &storability);
-        if !is_due {
-            return;
-        }
-        if !is_unconfirmed && storability.anonymous.is_ok_and(|it| !it.serves_unvalidated()) {
+        if !caching::matches(&old.headers, &answer.head.headers) {
+            return None;
+        } else if is_unconfirmed && request.terms_by(&storability).is_ok() {
+            Box::pin(complete(world, request, &old, &mut answer.head)).await?;
+        } else if !is_due {
+            return None;
+        } else if !is_unconfirmed && storability.anonymous.is_ok_and(|it| !it.serves_unvalidated())
+        {
             // Every viewer has the origin confirm this copy for itself.
             remove_where(&mut answer.head.headers, |name| !confirm::is_impersonal(name));
-        } else if let Some((head, theirs)) = confirmed(world, request, &old, &answer.head).await {
-            answer.head.as_of = head.as_of.min(answer.head.as_of);
-            answer.head.headers = theirs.head.headers;
-            answer.head.headers.remove(SET_COOKIE);
         } else {
-            return;
+            let (_, theirs) = confirmed(world, request, &old, &answer.head).await?;
+            take_headers(&mut answer.head, theirs.head);
         }
         answer.storability = None;
         answer.privacy = Privacy::Shared;
+        Some(())
     }
+}
+
+/// Gives `answer`, a 304 that is for everybody, all headers that the copy with `old` may keep.
+async fn complete(
+    world: &World,
+    request: &CacheRequest,
+    old: &Head,
+    answer: &mut Head,
+) -> Option<()> {
+    let is_same = |head: &Head| {
+        let found = confirm::confirm(&old.headers, head.status, &head.headers, true);
+        matches!(found, Confirmation::Same(_))
+    };
+    confirm::is_file(old.status, &old.headers).then_some(())?;
+    if !is_same(answer) {
+        let whole = CacheRequest { slice: None, interim: None, ..request.clone() };
+        let theirs = ask_again(world, &whole, Known::Body, answer).await?;
+        take_headers(answer, Some(theirs.head).filter(is_same)?);
+    }
+    Some(())
+}
+
+/// Replaces the headers of the 304 `own`. The viewer's session must not become a stranger's.
+fn take_headers(own: &mut Head, theirs: Head) {
+    own.as_of = own.as_of.min(theirs.as_of);
+    own.headers = theirs.headers;
+    own.headers.remove(SET_COOKIE);
 }
 
 /// Whether `head` is that of a file which only the request's credentials keep from being stored.
@@ -147,28 +184,24 @@ async fn confirmed(
     let anonymous = CacheRequest { slice: None, interim: None, ..request.clone() };
     let anonymous = anonymous.without_credentials().at_member_of(&last.headers);
     let mut permit = comparisons::permit_for_file(world, &anonymous).await?;
-    let timeout = last.received_at.since(last.requested_at) * 2 + CONFIRMATION_SLACK;
     let mut validators = Validators::of(&held.headers);
     validators.last_modified.take_if(|_| validators.etag.is_some());
     for known in [Known::Copy(&validators), Known::Body] {
-        let asked = origin::ask(world, &anonymous, known, None).boxed();
-        let Either::Left(Ok(answer)) =
-            within(&*world.host, timeout.min(COMPARISON_WAIT), asked).await
-        else {
-            return None;
-        };
+        let follows_304 = matches!(known, Known::Body);
+        let answer = ask_again(world, &anonymous, known, last).await?;
         let Head { status, headers, as_of, .. } = &answer.head;
         // These say nothing about credentials.
         if status.is_server_error() || matches!(status.as_u16(), 405 | 429) {
             return None;
         }
         permit.answered(*status);
-        match confirm::confirm(&held.headers, *status, headers) {
+        match confirm::confirm(&held.headers, *status, headers, follows_304) {
             Confirmation::Same(headers) => {
                 let head = Head { as_of: held.as_of.min(*as_of), ..held.with(headers) };
                 return anonymous.terms(&head).is_ok().then_some((head, answer));
             }
             Confirmation::Incomplete => {}
+            Confirmation::Unproven => return None,
             Confirmation::Different => {
                 let memory = sample::memory(request, held).unwrap_or(COOKIE_COMPARISON_MEMORY);
                 sample::note(world, key, Comparison::Different, memory);
@@ -177,4 +210,25 @@ async fn confirmed(
         }
     }
     None
+}
+
+/// Sends `request` to the origin, whose `last` response tells how long that takes.
+async fn ask_again(
+    world: &World,
+    request: &CacheRequest,
+    known: Known<'_>,
+    last: &Head,
+) -> Option<Box<UpstreamResponse>> {
+    let mut timeout = last.received_at.since(last.requested_at) * 2 + CONFIRMATION_SLACK;
+    let directives = request.directives();
+    // A reload must have its response before it settles for the old copy.
+    if directives.no_cache || directives.max_age.is_some() {
+        let waited = world.host.now().since(request.arrived_at) + CONFIRMATION_SLACK;
+        timeout = timeout.min(RELOAD_TIMEOUT.checked_sub(waited)?);
+    }
+    let asked = origin::ask(world, request, known, None).boxed();
+    match within(&*world.host, timeout.min(COMPARISON_WAIT), asked).await {
+        Either::Left(answer) => answer.ok(),
+        Either::Right(_) => None,
+    }
 }

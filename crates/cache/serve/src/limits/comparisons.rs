@@ -3,7 +3,7 @@
 //!
 //! One node owns each address. It allows two comparisons at a time in the whole mesh, and none for
 //! an hour after a refusal. If the owner does not answer, each node does the same by itself.
-//! Public files need no turn in a directory where the origin has just answered a comparison.
+//! Public files need no turn while the origin answers the site's comparisons.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub(crate) const VIEWER_WAIT: Duration = Duration::from_millis(300);
 pub(crate) const BACKGROUND_WAIT: Duration = Duration::from_secs(30);
 /// Nobody waits for comparisons that have run for this long: their end may never be reported.
 const STALLED: Duration = Duration::from_secs(10);
-/// For how long an answered comparison lets files in its directory be confirmed without a turn.
+/// For how long an answered comparison lets the site's files be confirmed without a turn.
 const ACCEPTED: Duration = Duration::from_secs(10 * 60);
 /// Each pause before a comparison asks for its turn again is this much longer.
 const POLL: Duration = Duration::from_millis(20);
@@ -63,10 +63,13 @@ pub(crate) async fn permit_for_file<'a>(
     world: &'a World,
     request: &'a CacheRequest,
 ) -> Option<ComparisonPermit<'a>> {
-    if is_directory_refused(world, request) {
-        return None;
-    }
-    let is_accepted = || world.fills.marks.accepted.has(directory(request), world.host.now());
+    let marks = &world.fills.marks;
+    let is_accepted = || {
+        let now = world.host.now();
+        marks.accepted.has(site(request), now)
+            && !marks.refused.has(address(request.site(), request.party), now)
+            && !is_directory_refused(world, request)
+    };
     take_turn(world, request, VIEWER_WAIT, is_accepted).await
 }
 
@@ -135,15 +138,17 @@ pub(super) fn decide(
 impl ComparisonPermit<'_> {
     /// Notes the origin's `status`.
     pub(crate) fn answered(&mut self, status: StatusCode) {
-        let marks = &self.world.fills.marks;
-        let key = directory(self.request);
-        let now = self.world.host.now();
+        let ComparisonPermit { world, request, .. } = *self;
+        let marks = &world.fills.marks;
+        let now = world.host.now();
         if status.is_client_error() {
-            marks.refused.set(key, (), now, BACKOFF);
-            marks.accepted.clear(key);
+            for key in [directory(request), address(request.site(), request.party)] {
+                marks.refused.set(key, (), now, BACKOFF);
+            }
+            marks.accepted.clear(site(request));
             self.end = ComparisonStep::Refused;
         } else if status.is_success() || status == StatusCode::NOT_MODIFIED {
-            marks.accepted.set(key, (), now, ACCEPTED);
+            marks.accepted.set(site(request), (), now, ACCEPTED);
         }
     }
 }
@@ -179,6 +184,10 @@ fn message(request: &CacheRequest, step: ComparisonStep) -> LimitMessage {
 
 fn address(site: &DistributionName, party: Party) -> CacheKey {
     CacheKey::of(&[b"address", site.as_str().as_bytes(), &wire::codec::encode(&party)])
+}
+
+fn site(request: &CacheRequest) -> CacheKey {
+    CacheKey::of(&[request.site().as_str().as_bytes()])
 }
 
 /// Protected pages often lie beside static files that are not, so each kind counts by itself.

@@ -14,7 +14,7 @@ use http::HeaderValue;
 use http::header::CACHE_CONTROL;
 use model::Moment;
 use model::limits::CONFIRM;
-use model::limits::origins::RELOAD_WINDOW;
+use model::limits::origins::{RELOAD_TIMEOUT, RELOAD_WINDOW};
 use ports::account::{Source, Verdict};
 use wire::exchange::AcceptStale;
 
@@ -30,9 +30,6 @@ use crate::fill::collapse::Collapsed;
 use crate::fill::{Resources, share};
 use crate::route::Route;
 use crate::world::World;
-
-/// An origin that is silent for this long counts as failing. A far or busy one takes a second or two.
-const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `Date` has whole seconds, so a new response may seem this old (RFC 9111 §4.2.3).
 const DATE_RESOLUTION: Duration = Duration::from_secs(1);

@@ -85,3 +85,37 @@ fn lifetime_of_the_origin_or_the_site_makes_one_copy_for_all() {
         assert_eq!(lab.origin.count(), 1);
     }
 }
+
+#[test]
+fn comparison_with_a_cookie_says_nothing_about_a_key_in_another_header() {
+    let lab = Lab::three_tiers();
+    let lines = format!("{OLD}|content-type:application/json");
+    lab.origin.by("/a", move |seen| Reply::new(&lines, value(seen, "x-api-key")));
+    let get = |line: &str| lab.ask("e1", Ask::get("/a").with(line));
+    let viewers = ["cookie:ann", "cookie:bob", "cookie:cat", ""].map(get);
+    assert!(viewers[2..].iter().all(|it| it.header("x-cache") == "Hit from shoal"));
+    assert_eq!(get("x-api-key:dan").body(), "dan");
+}
+
+#[test]
+fn other_type_at_the_url_of_a_page_does_not_replace_it() {
+    let lab = Lab::three_tiers();
+    lab.origin.by("/a", |seen| {
+        Reply::new(&format!("{OLD}|content-type:{}", value(seen, "accept")), value(seen, "accept"))
+    });
+    for accept in ["text/markdown", "text/html", "text/plain", "text/html"] {
+        assert_eq!(lab.ask("e1", Ask::get("/a").with(&format!("accept:{accept}"))).body(), accept);
+    }
+}
+
+#[test]
+fn custom_page_does_not_make_a_404_the_answer_for_another_accept() {
+    let site = json!({ "custom_error_responses": [{ "error_code": 404 }] });
+    let lab = Lab::with_keys(site, json!({}));
+    lab.origin.by("/a", |seen| match value(seen, "accept") {
+        "a/a" => Reply::status(404, "", ""),
+        _ => Reply::new("", "manifest"),
+    });
+    let get = |accept| lab.ask("e1", Ask::get("/a").with(&format!("accept:{accept}"))).status();
+    assert_eq!(["a/a", "b/b", "a/a"].map(get), [404, 200, 404]);
+}

@@ -293,3 +293,19 @@ fn passed_request_keeps_ignored_directives() {
     let passed = &lab.origin.seen()[1].headers;
     assert_eq!([&passed["cache-control"], &passed["pragma"]], ["no-cache"; 2]);
 }
+
+#[test]
+fn reloads_with_credentials_get_the_current_version_of_a_slow_origin() {
+    for lines in [FRESH, "cache-control:public, max-age=600|etag:\"2\"|content-type:image/png"] {
+        let lab = warm_mesh();
+        let gate = Gate::default();
+        lab.origin.on("/a", Reply::new(lines, "new").held_at(&gate));
+        let crowd =
+            ["ann", "bob"].map(|it| reload(&lab, "e1", &format!("{}|cookie:{it}", RELOADS[1])));
+        pass_ticks(&lab, 60);
+        lab.origin.on("/a", Reply::new(lines, "new").held_at(&Gate::default()));
+        gate.open();
+        pass_ticks(&lab, 60);
+        assert_eq!(crowd.map(|viewer| viewer.body()), ["new", "new"], "{lines}");
+    }
+}

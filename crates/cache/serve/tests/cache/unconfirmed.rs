@@ -67,3 +67,19 @@ fn page_and_file_whose_date_is_not_repeated_are_fetched_again() {
         assert_eq!(lab.get("e1", "/a").body(), "for strangers", "{lines}");
     }
 }
+
+#[test]
+fn confirmed_file_loses_the_headers_that_a_stranger_does_not_get() {
+    for first in ["", "cookie:bob"] {
+        let lab = after_upgrade(&format!("{FILE}|x-user:ann|x-checksum:7"));
+        lab.origin.by("/a", |seen| match seen.headers.contains_key("if-none-match") {
+            true => Reply::status(304, "", ""),
+            false => Reply::new(&format!("{FILE}|x-checksum:7"), "ann's"),
+        });
+        for viewer in [lab.ask("e1", Ask::get("/a").with(first)), lab.get("e1", "/a")] {
+            let headers = ["x-user", "x-checksum"].map(|name| viewer.header(name));
+            assert_eq!(headers, ["", "7"], "{first}");
+        }
+        assert_eq!(lab.origin.seen().last().unwrap().method, "HEAD");
+    }
+}

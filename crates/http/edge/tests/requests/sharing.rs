@@ -61,6 +61,8 @@ enum Validator {
     None,
     Tag,
     Date,
+    /// The date of the script, which is the same for all users. Conditions are ignored.
+    ScriptDate,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -115,6 +117,7 @@ impl Resource {
         let date = format!("Sat, 01 Jan 1994 0{version}:00:00 GMT");
         let (validator, is_known) = match self.validator {
             Validator::None => (String::new(), false),
+            Validator::ScriptDate => ("last-modified:Sat, 01 Jan 1994 00:00:00 GMT".into(), false),
             Validator::Tag => {
                 let tag = format!("\"{version}\"");
                 (
@@ -177,7 +180,8 @@ fn resource() -> impl Strategy<Value = Resource> {
     let logins = select(&[Login::Session, Login::Password, Login::Key][..]);
     let refusals = [302, 401, 403, 404].map(Strangers::Status);
     let strangers = select([&refusals[..], &[Strangers::Other; 3], &[Strangers::Same; 2]].concat());
-    let validators = select(&[Validator::None, Validator::Tag, Validator::Date][..]);
+    let validators =
+        select(&[Validator::None, Validator::Tag, Validator::Date, Validator::ScriptDate][..]);
     let parts = (select(&TYPES[..]), select(&CONTROLS[..]), logins, strangers, validators);
     (parts, prop::bool::weighted(0.2)).prop_map(|(parts, has_nonce)| {
         let ((content_type, path), control, login, strangers, validator) = parts;

@@ -25,6 +25,21 @@ pub struct PoolMember {
     pub is_substitute: bool,
 }
 
+/// What is known about a response to an anonymous request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Anonymous {
+    /// It may differ for any credential.
+    Uncompared,
+    /// It was the same for a cookie or `Authorization`.
+    Compared,
+}
+
+impl Anonymous {
+    fn of(value: &[u8]) -> Anonymous {
+        if value == b"compared" { Anonymous::Compared } else { Anonymous::Uncompared }
+    }
+}
+
 /// Whether `name` is one of these fields.
 #[inline]
 pub fn is_internal(name: &HeaderName) -> bool {
@@ -99,19 +114,20 @@ pub fn target_url(response: &HeaderMap) -> Option<&HeaderValue> {
     response.get(&TARGET_URL)
 }
 
-/// Notes that the response answers no request with credentials that its own lacked.
-pub fn set_anonymous(response: &mut HeaderMap) {
-    response.insert(&ANONYMOUS, HeaderValue::from_static("1"));
+/// Notes that the response is one to an anonymous request, and does not answer all others.
+pub fn set_anonymous(response: &mut HeaderMap, kind: Anonymous) {
+    let value = if kind == Anonymous::Compared { "compared" } else { "1" };
+    response.insert(&ANONYMOUS, HeaderValue::from_static(value));
 }
 
-/// Whether it has that note.
-pub fn is_anonymous(response: &HeaderMap) -> bool {
-    response.contains_key(&ANONYMOUS)
+/// That note.
+pub fn anonymous(response: &HeaderMap) -> Option<Anonymous> {
+    response.get(&ANONYMOUS).map(|value| Anonymous::of(value.as_bytes()))
 }
 
 /// The same for a copy.
-pub fn is_anonymous_copy(copy: &Fields) -> bool {
-    copy.get(&ANONYMOUS).is_some()
+pub fn anonymous_copy(copy: &Fields) -> Option<Anonymous> {
+    copy.get(&ANONYMOUS).map(Anonymous::of)
 }
 
 /// Whether the response is an ESI template.
