@@ -16,4 +16,5 @@ pub mod rule;
 pub mod versioned;
 pub mod images;
 pub mod distribution;
+pub(crate) mod transitions;
 pub mod classification;

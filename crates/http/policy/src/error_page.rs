@@ -21,8 +21,8 @@ pub struct ErrorPage<'a> {
 /// How long an error is cached at least, if `distribution` has a custom response for it.
 pub fn error_min_ttl(distribution: &Distribution, status: StatusCode) -> Option<Duration> {
     let custom = distribution.error_response(status.as_u16())?;
-    let seconds =
-        if custom.has_min_ttl_in(distribution) { custom.error_caching_min_ttl_seconds } else { 0 };
+    let applies = custom.has_min_ttl(distribution.cloudfront_statuses);
+    let seconds = if applies { custom.error_caching_min_ttl_seconds } else { 0 };
     Some(Duration::from_secs(seconds.into()))
 }
 

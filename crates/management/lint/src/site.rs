@@ -32,7 +32,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         let message = "has no effect, since no behavior caches: remove it";
         let at = format!("custom_error_responses[{index}]");
         warnings.add_each(&at, &keys, message);
-        if is_own && !custom.has_min_ttl_in(site) {
+        if is_own && !custom.has_min_ttl(site.cloudfront_statuses) {
             let message = "has no effect, since this status may refuse just one viewer: remove it, \
                 or give the status a default_ttl_seconds in origin_responses";
             warnings.add(format!("{at}.error_caching_min_ttl_seconds"), message);

@@ -15,7 +15,7 @@ use crate::exchange::{
     AcceptStale, Answer, AnswerHead, Failure, Finding, Hint, Mode, Privacy, Question,
 };
 use crate::hello::Kind;
-use crate::log::{Ask, Progressed, Told};
+use crate::log::{Ask, Progressed, Told as Response};
 use crate::query::QueryError;
 use crate::regions::{Location, RegionsDigest};
 use crate::traffic::Health;
@@ -112,13 +112,13 @@ fn messages_about_the_log_keep_their_bytes() {
         cut: 4,
     };
     let responses = [
-        Told::Confirmed(POSITION),
-        Told::Reached(progress),
-        Told::Planned { copies: 1, bytes: 2 },
-        Told::Sampled(Finding::Differs),
-        Told::Heard,
-        Told::NoLeader,
-        Told::Counted { copies: 1, bytes: 2, whole: true },
+        Response::Confirmed(POSITION),
+        Response::Reached(progress),
+        Response::Planned { copies: 1, bytes: 2 },
+        Response::Sampled(Finding::Differs),
+        Response::Heard,
+        Response::NoLeader,
+        Response::Counted { copies: 1, bytes: 2, whole: true },
     ];
     check_variants("Told", &responses);
 }

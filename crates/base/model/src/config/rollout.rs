@@ -19,7 +19,6 @@ pub use crate::rollout_id::RolloutId;
 use crate::viewer::Viewer;
 pub use counts::{Comparison, Counts, Endings};
 pub use lineage::Lineage;
-pub(crate) use lineage::behavior_transitions;
 
 /// With a rollout's secret, it selects the candidate at every edge.
 pub const HEADER: HeaderName = HeaderName::from_static("shoal-rollout");

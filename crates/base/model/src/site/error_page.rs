@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::bounds;
-use crate::distribution::Distribution;
 use crate::url::Path;
 
 /// How one error status is answered and cached.
@@ -32,8 +31,8 @@ pub struct CustomErrorResponse {
 impl CustomErrorResponse {
     /// Whether `error_caching_min_ttl_seconds` applies. A 4xx other than 404 may refuse just one
     /// viewer, and stored it would be the answer for all.
-    pub fn has_min_ttl_in(&self, site: &Distribution) -> bool {
-        matches!(self.error_code, 404 | 500..) || site.cloudfront_statuses
+    pub fn has_min_ttl(&self, cloudfront_statuses: bool) -> bool {
+        matches!(self.error_code, 404 | 500..) || cloudfront_statuses
     }
 }
 

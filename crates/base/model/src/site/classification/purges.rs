@@ -16,8 +16,8 @@ use crate::invalidation::{Effect, Invalidation, Scope};
 use crate::limits::SCOPES_MAX;
 use crate::origin::{Origin, OriginGroup};
 use crate::origin_response::OriginResponseRule;
-use crate::rollout::behavior_transitions;
 use crate::rule::PathWildcard;
+use crate::site::transitions::behavior_transitions;
 use crate::tag::{DEFAULT_BEHAVIOR, Tag};
 
 /// What a change means for the copies from before it.
