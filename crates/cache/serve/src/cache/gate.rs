@@ -178,7 +178,7 @@ impl<'a> Judge<'a> {
     /// purge; purges are only looked up if the log has grown since the last check.
     pub(crate) fn copy(&self, copy: &CachedResponse) -> Gate {
         let status = self.purge_status(copy);
-        if status == PurgeStatus::Hard {
+        if status == PurgeStatus::Hard || status == PurgeStatus::Soft && self.is_orphaned(copy) {
             return Gate::Old;
         }
         // The origin cannot confirm a file that it has lost (R31).
@@ -201,6 +201,16 @@ impl<'a> Judge<'a> {
             PurgeStatus::None | PurgeStatus::Hard => Gate::Serve(permit),
             PurgeStatus::Soft => Gate::Softened(permit, self.softened(copy)),
         }
+    }
+
+    /// Whether the behavior that has fetched `copy` is gone, which has softened it, and a hard purge
+    /// of the default behavior has followed.
+    fn is_orphaned(&self, CachedResponse { object, .. }: &CachedResponse) -> bool {
+        let Judge { known, request, .. } = self;
+        object.tags.is_by_pattern()
+            && request.behavior().path_pattern.is_none()
+            && request.purge_status(&known.state, &object.tags.confirmed(), object.head.as_of)
+                == PurgeStatus::Hard
     }
 
     /// Whether purges cover a slice. Its manifest decides whether it may be served.

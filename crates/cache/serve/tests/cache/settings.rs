@@ -18,6 +18,12 @@ fn change(lab: &Lab, edit: impl FnOnce(&mut Distribution)) {
     lab.catch_up_all();
 }
 
+/// One like the default behavior of `site`.
+fn behavior(site: &Distribution, pattern: &str) -> CacheBehavior {
+    let path_pattern = Some(serde_json::from_value(pattern.into()).unwrap());
+    CacheBehavior { path_pattern, ..site.default_cache_behavior.clone() }
+}
+
 fn move_origin(site: &mut Distribution) {
     site.origins[0].origin_path = Some(OriginPath::parse("/new").unwrap());
 }
@@ -77,13 +83,8 @@ fn request_from_before_the_change_leaves_no_copy_by_the_old_settings() {
 
 #[test]
 fn change_of_the_default_behavior_spares_the_others_until_they_are_removed() {
-    let pattern = |text: &str| serde_json::from_value(text.into()).unwrap();
     let lab = Lab::three_tiers();
-    lab.configure(|site| {
-        let path_pattern = Some(pattern("/video/*"));
-        site.cache_behaviors =
-            vec![CacheBehavior { path_pattern, ..site.default_cache_behavior.clone() }];
-    });
+    lab.configure(|site| site.cache_behaviors = vec![behavior(site, "/video/*")]);
     let lines = "cache-control:max-age=600|etag:\"1\"";
     lab.origin.otherwise(move |seen| Reply::new(lines, "body").or_not_modified(seen));
     let fetches = || {
@@ -99,8 +100,24 @@ fn change_of_the_default_behavior_spares_the_others_until_they_are_removed() {
     assert_eq!(fetches(), [1, 1]);
     change(&lab, shorten);
     assert_eq!(fetches(), [1, 0]);
-    change(&lab, |site| site.cache_behaviors[0].path_pattern = Some(pattern("/b/*")));
+    change(&lab, |site| site.cache_behaviors = vec![behavior(site, "/b/*")]);
     assert_eq!(fetches(), [0, 1]);
     change(&lab, shorten);
     assert_eq!(fetches(), [1, 1]);
+}
+
+#[test]
+fn hard_purge_of_the_default_behavior_covers_the_copies_of_a_removed_one() {
+    let lab = Lab::three_tiers();
+    lab.configure(|site| {
+        site.default_cache_behavior.cache_policy.dangerously_cache_private = true;
+        site.cache_behaviors = vec![behavior(site, "/a/*"), behavior(site, "/b/*")];
+    });
+    let lines = "cache-control:private, max-age=600|etag:\"1\"";
+    lab.origin.on("/b/1", Reply::new(lines, "ann's"));
+    lab.get("e1", "/b/1").body();
+    change(&lab, |site| drop(site.cache_behaviors.pop()));
+    change(&lab, |site| site.default_cache_behavior.cache_policy.dangerously_cache_private = false);
+    lab.origin.by("/b/1", move |seen| Reply::new(lines, "nobody's").or_not_modified(seen));
+    assert_eq!(lab.get("e1", "/b/1").body(), "nobody's");
 }
