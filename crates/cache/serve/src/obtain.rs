@@ -288,6 +288,9 @@ impl Context<'_> {
         }
         let is_uncacheable = uncacheable::is_known(world, request, found.key);
         if skips_fill(request, || is_uncacheable) {
+            if is_uncacheable {
+                self.refresh_for_all();
+            }
             return Ok(Step::Pass);
         }
         // Another viewer's response would probably not be shared, and two waits outlast the timeout.

@@ -109,6 +109,16 @@ impl Context<'_> {
         Ok(Step::Join { reader, may_read: true })
     }
 
+    /// Updates the shared copy after a reload whose credentials keep its response from replacing that.
+    pub(super) fn refresh_for_all(&self) {
+        let Context { world, request, found, attempt, .. } = self;
+        let is_due =
+            attempt.is_reload && request.purpose.is_for_viewer() && request.has_credentials();
+        if is_due && count_shared(world, request, found).is_ok() {
+            collapse::refresh(world, request, found);
+        }
+    }
+
     /// Waits until the next shared revalidation may begin.
     pub(super) async fn throttle(&mut self, until: Moment) -> Step {
         self.world.host.tick(until.since(self.world.host.now())).await;

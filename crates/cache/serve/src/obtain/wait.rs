@@ -46,7 +46,13 @@ impl Context<'_> {
             return step;
         }
         match reader.head().await {
-            Ok(Some(fill_head)) => self.admit(reader, fill_head, None).await,
+            Ok(Some(fill_head)) => {
+                let is_shared = matches!(fill_head.sharing, Sharing::Variant(_));
+                if !is_shared && !fill_head.revalidated && fill_head.head.status.is_success() {
+                    self.refresh_for_all();
+                }
+                self.admit(reader, fill_head, None).await
+            }
             Ok(None) => Step::Retry(RetryReason::Moved),
             Err(absent) => Step::Retry(absent.into()),
         }

@@ -309,3 +309,14 @@ fn reloads_with_credentials_get_the_current_version_of_a_slow_origin() {
         assert_eq!(crowd.map(|viewer| viewer.body()), ["new", "new"], "{lines}");
     }
 }
+
+#[test]
+fn reload_with_credentials_updates_the_shared_copy() {
+    let lab = warm_mesh();
+    for version in ["second", "third"] {
+        lab.origin.on("/a", Reply::new(FRESH, version));
+        assert_eq!(reload(&lab, "e1", &format!("{}|cookie:ann", RELOADS[0])).body(), version);
+        pass_ticks(&lab, 20);
+        assert_eq!(lab.ask("e1", Ask::get("/a").with("cookie:ann")).body(), version);
+    }
+}
