@@ -1,7 +1,7 @@
 //! Whether the origin gives a file that it has sent for credentials to a request without them too.
 //!
-//! A file is known by its validators. Those of a page often stand for its data, and not for what is
-//! added for each viewer, so pages are compared by their bodies.
+//! A file is known by its `ETag`. That of a page often stands for its data, and not for what is added
+//! for each viewer, and a script may send one date to all. So those are compared by their bodies.
 
 use http::header::{
     ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE,
@@ -9,6 +9,7 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, StatusCode};
 use model::fields::stored;
+use model::limits::SLICED_BYTES_MIN;
 
 use crate::directive::targeted::CDN_CACHE_CONTROL;
 use crate::etag::EntityTag;
@@ -50,7 +51,12 @@ pub fn is_page(response: &HeaderMap) -> bool {
 pub fn is_file(status: StatusCode, response: &HeaderMap) -> bool {
     matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
         && !is_page(response)
-        && !Validators::of(response).is_none()
+        && (EntityTag::of(response).is_some() || is_large_and_dated(response))
+}
+
+/// The bytes of such a file cost too much, so its date and its exact length stand for them.
+fn is_large_and_dated(response: &HeaderMap) -> bool {
+    !Validators::of(response).is_none() && whole_length(response) >= Some(SLICED_BYTES_MIN)
 }
 
 /// Whether the 304 with the fields `answer` names the version `held`. `If-Modified-Since` is also
@@ -71,11 +77,11 @@ pub fn confirm(
     follows_304: bool,
 ) -> Confirmation {
     let is_known = |name: &HeaderName| is_impersonal(name) || answer.contains_key(name);
+    let is_named = held.contains_key(ETAG) && names_version(held, answer);
     match status {
-        StatusCode::NOT_MODIFIED if names_version(held, answer) && held.keys().all(is_known) => {}
+        StatusCode::NOT_MODIFIED if is_named && held.keys().all(is_known) => {}
         StatusCode::NOT_MODIFIED => return Confirmation::Incomplete,
         StatusCode::OK if is_same_file(held, answer) => {
-            // A script often sends its own date, so a date is no proof.
             let has_lengths = whole_length(held).and(crate::stated_length(answer)).is_some();
             let proofs = [held.contains_key(ETAG), has_lengths, follows_304];
             if proofs.into_iter().filter(|holds| *holds).count() < 2 {
@@ -134,10 +140,12 @@ mod tests {
     }
 
     #[test]
-    fn date_confirms_only_if_the_answer_repeats_it() {
+    fn date_alone_confirms_nothing() {
         let held = format!("last-modified:{NOON}");
-        assert_eq!(verdict(&held, 304, &held), Confirmation::Same(fields(&held)));
-        assert_eq!(verdict(&held, 304, ""), Confirmation::Incomplete);
+        assert_eq!(verdict(&held, 304, &held), Confirmation::Incomplete);
+        let sized = |bytes| fields(&format!("{held}|content-length:{bytes}"));
+        assert!(!is_file(StatusCode::OK, &sized(SLICED_BYTES_MIN - 1)));
+        assert!(is_file(StatusCode::OK, &sized(SLICED_BYTES_MIN)));
         let older = format!("last-modified:{EARLIER}");
         assert_eq!(verdict(&held, 200, &older), Confirmation::Different);
     }

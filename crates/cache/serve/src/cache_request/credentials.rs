@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use caching::{Obstacles, Unstorable};
+use http::header::ORIGIN;
 use http::{HeaderMap, HeaderName, StatusCode};
 use model::fields::stored::{Anonymous, CONTEXT};
 use model::object::Head;
@@ -37,16 +38,20 @@ impl CacheRequest {
 
     /// Whether a response to an anonymous request, which `fields` select, may answer it.
     pub(crate) fn takes_anonymous(&self, kind: Anonymous, fields: &[HeaderName]) -> bool {
-        let has_credentials = self.obstacles().has_credentials();
         match kind {
             _ if self.headers.metadata.is_admitted => true,
-            Anonymous::Uncompared => !has_credentials && self.is_selected_by(fields),
-            // The comparison says nothing about a client that sends a key in another header.
-            Anonymous::Compared => {
-                let is_known = |name: &HeaderName| *name == CONTEXT || fields.contains(name);
-                has_credentials || self.shared().selecting().iter().all(is_known)
+            Anonymous::Uncompared => {
+                !self.obstacles().has_credentials() && self.is_selected_by(fields)
             }
+            Anonymous::Compared => self.takes_compared(fields),
         }
+    }
+
+    /// The same after a comparison, which says nothing about a key in another header.
+    pub(crate) fn takes_compared(&self, fields: &[HeaderName]) -> bool {
+        let is_known =
+            |name: &HeaderName| [CONTEXT, ORIGIN].contains(name) || fields.contains(name);
+        self.shared().selecting().iter().all(is_known)
     }
 
     /// The request without the credentials that are not in its cache key.

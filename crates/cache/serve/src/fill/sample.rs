@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::confirm::is_page;
+use caching::confirm::is_file;
 use caching::{Obstacles, Terms, Unstorable};
 use futures_channel::oneshot;
 use futures_util::{FutureExt, StreamExt, stream};
@@ -26,7 +26,7 @@ use crate::world::World;
 use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject, content_headers};
 
 /// A body up to this size is read at once. A larger one arrives at its viewer's speed, so it is
-/// known by its validator and length if it has them, unless it is a page.
+/// known by its `ETag` and length if it has them, unless it is a page.
 pub(super) const READ_AHEAD_BYTES: u64 = 128 * 1024;
 /// A difference is remembered for at most so many lifetimes of the response. It may have changed
 /// between the two requests, as a live playlist does.
@@ -57,6 +57,8 @@ pub(super) fn memory(request: &CacheRequest, head: &Head) -> Option<Duration> {
     let vary = caching::vary(&head.headers).into_fields();
     let is_selected =
         own.cookie && vary.contains(&COOKIE) || own.authorization && vary.contains(&AUTHORIZATION);
+    // The copy would not answer a request with a header of its own.
+    let is_selected = is_selected || storability.is_guessed && !request.takes_compared(&vary);
     let terms = storability.terms(|| Obstacles { cookie: false, authorization: false, ..own });
     let lifetime = useful_lifetime(head, terms).filter(|_| is_compared && !is_selected)?;
     Some(COOKIE_COMPARISON_MEMORY.min(lifetime.saturating_mul(DIFFERENCE_LIFETIMES)))
@@ -160,8 +162,10 @@ pub(super) fn with_credentials(
     let is_part = head.status == StatusCode::PARTIAL_CONTENT;
     let length = match is_part {
         true => caching::part(&head.headers, body_bytes).map(|part| part.length),
-        false if is_page(&head.headers) => body_bytes.filter(|bytes| *bytes >= SLICED_BYTES_MIN),
-        false => body_bytes.filter(|bytes| *bytes > READ_AHEAD_BYTES),
+        false if is_file(head.status, &head.headers) => {
+            body_bytes.filter(|bytes| *bytes > READ_AHEAD_BYTES)
+        }
+        false => body_bytes.filter(|bytes| *bytes >= SLICED_BYTES_MIN),
     };
     let version = length.and_then(|length| Digest::of_version(&head.headers, length));
     let (sender, digest) = oneshot::channel();

@@ -11,7 +11,7 @@ use caching::{Storability, Unstorable, Validators};
 use futures_util::FutureExt;
 use futures_util::future::Either;
 use http::StatusCode;
-use http::header::{ACCEPT, SET_COOKIE};
+use http::header::{ACCEPT, CONTENT_TYPE, SET_COOKIE};
 use model::fields::remove_where;
 use model::fields::stored::{self, Anonymous};
 use model::limits::origins::RELOAD_TIMEOUT;
@@ -66,9 +66,12 @@ impl FillTask<'_> {
         }
         let is_page = confirm::is_page(&head.headers);
         let is_asset = !is_page && self.request.shared().is_for_subresource();
-        // Another type at the URL of a page is the answer to another `Accept`.
-        let has_page = || lookup::selectors(self.world, &self.request.key).contains(&ACCEPT);
-        if is_page || !head.status.is_success() || !is_asset && has_page() {
+        // Text, or any type at the URL of a page, may be the answer to another `Accept`.
+        let is_negotiated = || {
+            head.headers.get(CONTENT_TYPE).is_some_and(|it| it.as_bytes().starts_with(b"text/"))
+                || lookup::selectors(self.world, &self.request.key).contains(&ACCEPT)
+        };
+        if is_page || !head.status.is_success() || !is_asset && is_negotiated() {
             let mut names = caching::implicit_vary(&head.headers);
             names.push(ACCEPT);
             stored::set_implicit_vary(&mut head.headers, &names);

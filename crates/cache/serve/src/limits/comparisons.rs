@@ -3,7 +3,7 @@
 //!
 //! One node owns each address. It allows two comparisons at a time in the whole mesh, and none for
 //! an hour after a refusal. If the owner does not answer, each node does the same by itself.
-//! Public files need no turn while the origin answers the site's comparisons.
+//! Public files need no turn below a top directory in which the origin answers comparisons.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub(crate) const VIEWER_WAIT: Duration = Duration::from_millis(300);
 pub(crate) const BACKGROUND_WAIT: Duration = Duration::from_secs(30);
 /// Nobody waits for comparisons that have run for this long: their end may never be reported.
 const STALLED: Duration = Duration::from_secs(10);
-/// For how long an answered comparison lets the site's files be confirmed without a turn.
+/// For how long an answered comparison lets files below its top directory be confirmed without a turn.
 const ACCEPTED: Duration = Duration::from_secs(10 * 60);
 /// Each pause before a comparison asks for its turn again is this much longer.
 const POLL: Duration = Duration::from_millis(20);
@@ -66,7 +66,7 @@ pub(crate) async fn permit_for_file<'a>(
     let marks = &world.fills.marks;
     let is_accepted = || {
         let now = world.host.now();
-        marks.accepted.has(site(request), now)
+        marks.accepted.has(top_directory(request), now)
             && !marks.refused.has(address(request.site(), request.party), now)
             && !is_directory_refused(world, request)
     };
@@ -145,10 +145,10 @@ impl ComparisonPermit<'_> {
             for key in [directory(request), address(request.site(), request.party)] {
                 marks.refused.set(key, (), now, BACKOFF);
             }
-            marks.accepted.clear(site(request));
+            marks.accepted.clear(top_directory(request));
             self.end = ComparisonStep::Refused;
         } else if status.is_success() || status == StatusCode::NOT_MODIFIED {
-            marks.accepted.set(site(request), (), now, ACCEPTED);
+            marks.accepted.set(top_directory(request), (), now, ACCEPTED);
         }
     }
 }
@@ -186,8 +186,11 @@ fn address(site: &DistributionName, party: Party) -> CacheKey {
     CacheKey::of(&[b"address", site.as_str().as_bytes(), &wire::codec::encode(&party)])
 }
 
-fn site(request: &CacheRequest) -> CacheKey {
-    CacheKey::of(&[request.site().as_str().as_bytes()])
+/// Protected files often lie below a directory of their own, and public ones in many below another.
+fn top_directory(request: &CacheRequest) -> CacheKey {
+    let url = &request.resolved.stored_url;
+    let (top, _) = url.path.without_query()[1..].split_once('/').unwrap_or_default();
+    CacheKey::of(&["top", request.site().as_str(), url.host.as_str(), top].map(str::as_bytes))
 }
 
 /// Protected pages often lie beside static files that are not, so each kind counts by itself.

@@ -30,7 +30,7 @@ pub(crate) struct Marks {
     pub(crate) comparing: MarkTable<CacheKey, (u8, Moment)>,
     /// The addresses and directories for which the origin has refused a comparison.
     pub(crate) refused: MarkTable<CacheKey>,
-    /// The sites for which it has just answered one.
+    /// The top directories below which it has just answered one.
     pub(crate) accepted: MarkTable<CacheKey>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(crate) hedged: MarkTable<(CacheKey, u64)>,

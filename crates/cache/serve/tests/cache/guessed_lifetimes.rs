@@ -94,6 +94,7 @@ fn comparison_with_a_cookie_says_nothing_about_a_key_in_another_header() {
     let get = |line: &str| lab.ask("e1", Ask::get("/a").with(line));
     let viewers = ["cookie:ann", "cookie:bob", "cookie:cat", ""].map(get);
     assert!(viewers[2..].iter().all(|it| it.header("x-cache") == "Hit from shoal"));
+    assert_eq!(get("x-api-key:eve|cookie:eve").body(), "eve");
     assert_eq!(get("x-api-key:dan").body(), "dan");
 }
 
@@ -103,7 +104,7 @@ fn other_type_at_the_url_of_a_page_does_not_replace_it() {
     lab.origin.by("/a", |seen| {
         Reply::new(&format!("{OLD}|content-type:{}", value(seen, "accept")), value(seen, "accept"))
     });
-    for accept in ["text/markdown", "text/html", "text/plain", "text/html"] {
+    for accept in ["text/csv", "text/html", "application/pdf", "text/html"] {
         assert_eq!(lab.ask("e1", Ask::get("/a").with(&format!("accept:{accept}"))).body(), accept);
     }
 }

@@ -138,6 +138,8 @@ fn protected_album_costs_an_address_two_refusals() {
         true => Reply::new(PUBLIC, "photo"),
         false => Reply::status(401, "", "").held_at(&held),
     });
+    lab.origin.by("/logo.png", |seen| Reply::new(PUBLIC, "icon").or_not_modified(seen));
+    lab.ask("n1", Ask::get("/logo.png").with("cookie:s=1")).body();
     let ask = |number| lab.ask("n1", Ask::get(&format!("/{number}/a.png")).with("cookie:s=1"));
     let viewers = Vec::from_iter((0..30).map(ask));
     gate.open();
@@ -145,7 +147,7 @@ fn protected_album_costs_an_address_two_refusals() {
     lab.wait(1);
     lab.run();
     assert!(viewers.iter().all(|viewer| viewer.body() == "photo"));
-    assert_eq!(signed_in(&lab).iter().filter(|it| !**it).count(), 2);
+    assert_eq!(signed_in(&lab).iter().filter(|it| !**it).count(), 1 + 2);
 }
 
 #[test]
@@ -153,19 +155,19 @@ fn files_in_many_directories_are_confirmed_at_once_and_beside_a_protected_one() 
     let lab = Lab::alone();
     let gate = Gate::default();
     let held = gate.clone();
-    lab.origin.by("/0/private.png", |seen| match is_signed_in(seen) {
+    lab.origin.by("/img/0/private.png", |seen| match is_signed_in(seen) {
         true => Reply::new(PUBLIC, "photo"),
         false => Reply::status(401, "", ""),
     });
-    lab.origin.by("/logo.png", |seen| Reply::new(PUBLIC, "icon").or_not_modified(seen));
+    lab.origin.by("/img/logo.png", |seen| Reply::new(PUBLIC, "icon").or_not_modified(seen));
     lab.origin.otherwise(move |seen| match is_signed_in(seen) {
         true => Reply::new(PUBLIC, "icon"),
         false => Reply::status(304, "", "").held_at(&held),
     });
     let ask = |path: &str| Ask::get(path).with("cookie:s=1");
-    lab.ask("n1", ask("/0/private.png").from([198, 51, 100, 7])).body();
-    lab.ask("n1", ask("/logo.png")).body();
-    let paths = Vec::from_iter((0..30).map(|number| format!("/{number}/a.png")));
+    lab.ask("n1", ask("/img/0/private.png").from([198, 51, 100, 7])).body();
+    lab.ask("n1", ask("/img/logo.png")).body();
+    let paths = Vec::from_iter((0..30).map(|number| format!("/img/{number}/a.png")));
     let viewers = Vec::from_iter(paths.iter().map(|path| lab.ask("n1", ask(path))));
     lab.pass(std::time::Duration::from_millis(500));
     lab.run();

@@ -61,7 +61,7 @@ enum Validator {
     None,
     Tag,
     Date,
-    /// The date of the script, which is the same for all users. Conditions are ignored.
+    /// The date of the script, which is the same for all users. Apache answers conditions by it.
     ScriptDate,
 }
 
@@ -117,7 +117,13 @@ impl Resource {
         let date = format!("Sat, 01 Jan 1994 0{version}:00:00 GMT");
         let (validator, is_known) = match self.validator {
             Validator::None => (String::new(), false),
-            Validator::ScriptDate => ("last-modified:Sat, 01 Jan 1994 00:00:00 GMT".into(), false),
+            Validator::ScriptDate => {
+                let date = "last-modified:Sat, 01 Jan 1994 00:00:00 GMT".to_owned();
+                if seen.headers.contains_key("if-modified-since") {
+                    return Reply::status(304, &date, "");
+                }
+                (date, false)
+            }
             Validator::Tag => {
                 let tag = format!("\"{version}\"");
                 (
