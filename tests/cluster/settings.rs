@@ -47,7 +47,8 @@ async fn apply_and_rollback_purge_what_they_outdate_and_say_so() -> Result<()> {
     ensure!(stage.origin.requests("/live/a") == 1, "other paths keep their hits");
 
     let undone = deploy.ok("rollback site shop --to 1").await?;
-    ensure!(undone.contains("site shop: soft purge of /*\n"), "{undone}");
+    // The behavior that goes has had no copies.
+    ensure!(undone.contains("site shop: soft purge of the default behavior\n"), "{undone}");
     is_from("/staging").await?;
 
     owner.ok("delete site shop").await?;

@@ -105,12 +105,21 @@ def assert_serves_and_purges(through, nodes):
     assert all(node.get("/url").body == content("/url", 3) for node in nodes)
 
 
+def assert_only_confirms(origin):
+    whole = [it for it in origin.requests if it.headers.get("If-None-Match") != '"1"']
+    assert whole == [], whole
+
+
 def assert_keeps_cache_and_definitions(node, recorded):
     node.shoal("undrain", "lone")
     assert_key_is_remembered(node, recorded)
     move_origin(node)
-    for path in KEPT:
-        assert node.get(path).body == content(path, 1), f"{path} is not cached"
+    # The origin confirms each copy once, without a body.
+    origin = node.mesh.origin
+    for origin.version in (1, 2):
+        for path in KEPT:
+            assert node.get(path).body == content(path, 1), f"{path} is not cached"
+    assert_only_confirms(origin)
     for path in [*PURGED, "/late", "/changed"]:
         assert node.get(path).body == content(path, 2), f"{path} was purged"
     assert node.get("/old", "films.example").headers["Location"] == "/new"
@@ -422,8 +431,11 @@ def protocol_5_node_keeps_state_and_cache(program, release="0.4"):
             if release not in ("0.4", "0.5"):
                 assert_protocol_7_works(node, place)
                 for target, image in recorded["clients"][place]["images"].items():
-                    is_kept = protocol_7.get_image(node.leased(), place, target) == image
-                    assert is_kept == (target == protocol_7.KEPT_IMAGE), target
+                    is_kept = target == protocol_7.KEPT_IMAGE
+                    mesh.origin.version = 1 if is_kept else 2
+                    is_same = protocol_7.get_image(node.leased(), place, target) == image
+                    assert is_same == is_kept, target
+                assert node.counter("shoal_images_computed_total") == PLACES.index(place) + 1
 
 
 def format_2_backup_is_restored(program):
@@ -510,13 +522,19 @@ def derived_objects_are_served_from_the_disk_cache(program, release="0.5"):
         script = GALLERY_HOST + mixed.OLD
         eventually("the disk is loaded", lambda: "delta" in node.shoal("explain", script))
 
+        mesh.origin.version = 1
+        if release == "0.5":
+            # That release has stored `fm=webp` under this key, where it must be confirmed first.
+            node.get("/images/kept.png?w=16", GALLERY_HOST, Accept="image/webp")
         for target in RESIZED:
-            assert observe_image(node.leased(), target) == recorded["images"][target], target
+            seen = observe_image(node.leased(), target)
+            assert seen == recorded["images"][target], (target, seen, recorded["images"][target])
         # The dictionary is not requested first, so its hash comes from the disk too.
         digest = hashlib.sha256(content(mixed.OLD, 1)).digest()
         delta = eventually("it is a delta", lambda: mixed.request_delta(node, GALLERY_HOST, digest))
         assert delta == bytes.fromhex(recorded["delta"]), delta
-        assert mesh.origin.requests == []
+        assert_only_confirms(mesh.origin)
+        mesh.origin.version = 2
         assert node.counter("shoal_images_computed_total") == mixed.computed(node) == 0
 
         # One image was purged before the recording ended, and the other is now.

@@ -17,6 +17,7 @@ z41VFelcQSer3zBwWqR5wPA+xrLMoag50qaT4mDCl4ssuitjICByBketKA==
 -----END PUBLIC KEY-----
 """
 SESSION_IN_KEY = {"cache_policy": {"cookies": {"whitelist": ["session"]}}}
+TRUSTS_PUBLIC = {"cache_policy": {"share_if_public": True}}
 NO_QUERY_IN_KEY = {"cache_policy": {"query_strings": "none"}}
 BROKEN = (OSError, http.client.HTTPException)
 CLICKS = itertools.count()
@@ -71,7 +72,8 @@ def named_and_undone(site, change, requests, kind, signal):
 
 def session_cookie_dropped(site):
     site.create(default=SESSION_IN_KEY)
-    finding = named(site, site.change(), log_in(site, "/account"), "shared-key", "danger")
+    change = site.change(default=TRUSTS_PUBLIC)
+    finding = named(site, change, log_in(site, "/account"), "shared-key", "danger")
     assert "`session`" in finding, finding
     return finding
 

@@ -1,6 +1,6 @@
 """What an operator does with rehearsals and rollouts, and what happens to copies meanwhile."""
 
-from changes import SESSION_IN_KEY, click, log_in
+from changes import SESSION_IN_KEY, TRUSTS_PUBLIC, click, log_in
 from mesh import (
     EDGES,
     REHEARSAL_FAILED,
@@ -76,7 +76,8 @@ def no_traffic_is_not_taken_for_success(site):
 
 def failed_rehearsal_has_no_secrets_and_starts_no_rollout(site):
     site.create(default=SESSION_IN_KEY)
-    change = site.change(rules=[{"when": {"path": "/static/*"}, "redirect": {"to": "/film/$1"}}])
+    redirect = {"when": {"path": "/static/*"}, "redirect": {"to": "/film/$1"}}
+    change = site.change(default=TRUSTS_PUBLIC, rules=[redirect])
     requests = log_in(site, f"/account?token={SECRET}") + click(site)
     flags = ["--rehearse", "8s", "--rollout", "--min-requests", "1"]
     # Both viewers come to one edge after the other, so a few requests show every finding.

@@ -399,7 +399,7 @@ mod tests {
             ("name = \"a\"\n[mesh]\nlease_seconds = 2\nrecheck_seconds = 3", "expected 1 to 2"),
             ("name = \"a\"\n[mesh]\npurge_records = 2999", "expected 3000 to 3000000"),
             ("name = \"a\"\n[mesh]\nprotocol = 1", "speaks protocols 2 to 8"),
-            ("name = \"a\"\n[mesh]\nprotocol = 8", "mesh.protocol: 8 given"),
+            ("name = \"a\"\n[mesh]\nprotocol = 9", "mesh.protocol: 9 given"),
             ("name = \"a\"\n[logs]\nsize_mib = 1", "expected 100 to 1048576"),
             ("name = \"a\"\n[tracing]\nsampling_rate = 101", "expected 0 to 100 percent"),
             ("name = \"a\"\n[tracing]\nendpoint = \"here\"", "a URL such as"),
