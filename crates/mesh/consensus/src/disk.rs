@@ -15,6 +15,7 @@ mod rewrite;
 
 use std::fs::{self, File, TryLockError};
 use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, UNIX_EPOCH};
@@ -210,7 +211,8 @@ impl Files {
 
 fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
     let unusable = |source| ConsensusError::Directory { directory: directory.clone(), source };
-    fs::create_dir_all(&directory).map_err(unusable)?;
+    // The log has the mesh's secret.
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(&directory).map_err(unusable)?;
     let lock = lock(&directory)?;
     let (home, met) = (directory.join(HOME), |source| ConsensusError::met(&directory, source));
     rewrite::recover(&directory).map_err(unusable)?;

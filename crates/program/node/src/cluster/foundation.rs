@@ -64,6 +64,7 @@ impl Foundation {
         let identity = credentials.identity().clone();
         let papers = Arc::new(Papers::new(config, credentials.clone()));
         directory::create_marked(&config.data_dir)?;
+        directory::hide_logs(&config.data_dir)?;
         for disk in &config.cache.disks {
             directory::mark(&disk.directory, folder::CACHE_MARKER);
         }

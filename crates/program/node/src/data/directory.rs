@@ -1,10 +1,10 @@
 //! The data directory: created if missing, checked to be writable, and marked with an identity of
 //! its own.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -80,6 +80,21 @@ pub fn create_marked(directory: &Path) -> anyhow::Result<()> {
     ensure_not_moved(directory)?;
     create(directory)?;
     mark(directory, folder::DATA_MARKER);
+    Ok(())
+}
+
+/// Hides the log and the access logs from other accounts, since others may be able to enter a
+/// `directory` that Shoal has not created.
+pub(crate) fn hide_logs(directory: &Path) -> anyhow::Result<()> {
+    // On a full disk, no access log is written either.
+    drop(fs::create_dir(directory.join("logs")));
+    for path in ["logs", "lost", "raft", "raft.format-1"].map(|name| directory.join(name)) {
+        if path.metadata().is_ok_and(|it| it.is_dir() && it.permissions().mode() & 0o007 != 0) {
+            fs::set_permissions(&path, Permissions::from_mode(0o700)).with_context(|| {
+                format!("other accounts can read {0}: run `chmod o-rwx {0}`", path.display())
+            })?;
+        }
+    }
     Ok(())
 }
 
