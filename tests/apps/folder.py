@@ -59,7 +59,7 @@ for origin in ["local://other", "local://site", "local://site via=node-1"]:
 assert "would publish" in first.run("serve", "--origin", ".", "--data-dir", "new", succeeds=False)
 
 first.apply(site("home", "tunnel://home"))
-token = re.search(r"tunnel run (\S+)", first.run("tunnel", "create", "home", "--site", "home"))[1]
+token = re.search(r"TOKEN=(\S+)", first.run("tunnel", "create", "home", "--site", "home"))[1]
 atexit.register(subprocess.Popen([SHOAL, "tunnel", "run", token, "--to", "./dist"]).kill)
 serves(second, "/", "other", Host="home.example")
 

@@ -26,8 +26,8 @@ const DEADLINE: Duration = Duration::from_secs(10);
 const EXAMPLES: &str = "\
 Examples:
   shoal tunnel create home --site shop          then write origin = \"tunnel://home\" in the site
-  shoal tunnel run TOKEN --to localhost:3000    on the machine beside the origin
-  shoal tunnel run token.txt --to unix:/run/app.sock";
+  shoal tunnel run token.txt --to localhost:3000    on the machine beside the origin
+  SHOAL_TUNNEL_TOKEN=… shoal tunnel run --to unix:/run/app.sock";
 
 /// Reach an origin behind a NAT or a firewall, without an open port.
 #[derive(clap::Args)]
@@ -127,7 +127,11 @@ async fn create(
     let created: CreatedTunnel = from_value(&written.answer)?;
     warnings::print(&created.warnings);
     output::note("On the machine beside the origin, with its address after --to:\n");
-    output::line(format!("shoal tunnel run {} --to localhost:3000", created.token));
+    // Every account can read the arguments of a process.
+    output::line(format!(
+        "SHOAL_TUNNEL_TOKEN={} shoal tunnel run --to localhost:3000",
+        created.token
+    ));
     let is_local = |it: &String| it.parse().is_ok_and(|it: SocketAddr| it.ip().is_loopback());
     let reach = match created.addresses.iter().all(is_local) {
         true => {
@@ -136,8 +140,8 @@ async fn create(
         false => format!("It must reach UDP {}.", created.addresses.join(" or ")),
     };
     output::note(format!(
-        "\nThe token is shown only now. {reach}\nTo run the connector as a service, write `shoal service \
-         install --tunnel` instead of `shoal tunnel run`.\nIn the site, write: origin = \"tunnel://{name}\""
+        "\nThe token is shown only now. {reach}\nTo run the connector as a service, save the token in a \
+         file, and run `shoal service install --tunnel FILE --to ADDRESS`.\nIn the site, write: origin = \"tunnel://{name}\""
     ));
     Ok(())
 }
