@@ -60,7 +60,8 @@ serviceMonitor:              # for the Prometheus Operator
   enabled: false
   interval: 30s
   labels: {}
-  tlsConfig: {}              # empty: HTTPS without verification of the certificate
+  secret: ""                 # a Secret with the mesh's ca.pem, and a token that only reads
+  tlsConfig: {}              # empty: nodes are verified with that ca.pem
 
 extraConfig: ""              # lines for node.toml, with dotted keys: log.level = "warn"
 extraEnv: []                 # these four also apply to the Job

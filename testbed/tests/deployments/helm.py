@@ -134,7 +134,7 @@ def values_are_checked():
     timed = run("helm", "template", "eu", CHART, "--set", "raftDistance=wan,leaseSeconds=5")
     assert "raft.distance" in timed and "--bootstrap --lease=5" in timed, timed
     rest = {
-        "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
+        "serviceMonitor": {"enabled": True, "secret": "metrics", "labels": {"release": "eu"}},
         "hostNetwork": True,
         "service": {
             "type": "NodePort",
@@ -153,6 +153,8 @@ def values_are_checked():
         "affinity": {"podAntiAffinity": {}},
     }
     rendered = run("helm", "template", "rest", CHART, "--values=-", stdin=json.dumps(rest))
+    monitor = next(it for it in rendered.split("\n---") if "kind: ServiceMonitor" in it)
+    assert "serverName: mesh.shoal" in monitor and "{name: metrics, key: token}" in monitor, monitor
     create = ["kubectl", "create", "--dry-run=server", "--validate=strict", "--filename=-"]
     wait("the other values are accepted", lambda: "servicemonitor" in run(*create, stdin=rendered))
     for values, advice in {
@@ -165,6 +167,7 @@ def values_are_checked():
         "diskGiB=200,storage.size=202Gi": "set storage.size to 218Gi",
         "proxyProtocol=true": "needs trustedProxies",
         "https.certificateSecrets={shop}": "needs https.enabled",
+        "serviceMonitor.enabled=true": "set serviceMonitor.secret",
         "advertise=eu.example:7400": "$(SHOAL_NAME)",
     }.items():
         command = ["helm", "template", "bad", CHART, "--set", values]

@@ -20,8 +20,10 @@ spec:
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
       scheme: https
-      {{- $tls := .Values.serviceMonitor.tlsConfig | default (dict "insecureSkipVerify" true) }}
+      {{- $secret := .Values.serviceMonitor.secret }}
+      {{- $ca := dict "secret" (dict "name" $secret "key" "ca.pem") }}
+      {{- $tls := .Values.serviceMonitor.tlsConfig | default (dict "ca" $ca "serverName" "mesh.shoal") }}
       tlsConfig: {{- toYaml $tls | nindent 8 }}
       authorization:
-        credentials: {name: {{ include "shoal.adminTokenSecret" . }}, key: token}
+        credentials: {name: {{ $secret }}, key: token}
 {{- end }}

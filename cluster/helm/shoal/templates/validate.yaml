@@ -16,6 +16,9 @@
 {{- if and .proxyProtocol (not .trustedProxies) }}
 {{- fail "proxyProtocol needs trustedProxies: the addresses that send its header" }}
 {{- end }}
+{{- if and .serviceMonitor.enabled (not .serviceMonitor.secret) }}
+{{- fail "serviceMonitor needs a Secret with the keys ca.pem and token: once the mesh runs, make a token with `shoal token create prometheus --can read`, and set serviceMonitor.secret" }}
+{{- end }}
 {{- if and .https.certificateSecrets (not .https.enabled) }}
 {{- fail "https.certificateSecrets needs https.enabled=true" }}
 {{- end }}
