@@ -10,7 +10,7 @@ use crate::token::Token;
 pub enum Access {
     /// Requests with the token.
     Bearer(Token),
-    /// Requests from this machine, except from web pages.
+    /// Requests from some accounts of this machine, except from web pages.
     Loopback,
 }
 

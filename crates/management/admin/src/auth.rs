@@ -1,6 +1,6 @@
 //! Access control. A token of the mesh has its own rights on every node. Other requests need the
-//! node's token, if it has one. Without one, only programs on this machine have access, and no web
-//! pages.
+//! node's token, if it has one. Without one, only some accounts of this machine have access, and no
+//! web pages. The others may read the metrics.
 //!
 //! A browser sends requests to loopback for any page. Such a request is recognized by the `Host`
 //! from which the page was loaded (DNS rebinding), or by the `Origin` that browsers add to requests
@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use crate::access::Access;
 use crate::problem::{Fault, Problem};
 use crate::rules::Rule;
-use crate::{console, entrance};
+use crate::{account, console, entrance};
 
 const WRONG: &str = "the token is wrong";
 
@@ -95,10 +95,16 @@ pub(crate) async fn guard(
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let connection = request.extensions().get::<ConnectInfo<entrance::Caller>>();
     let address = connection.map(|ConnectInfo(connection)| connection.address());
+    let owner = connection.and_then(|ConnectInfo(connection)| connection.owner());
     let is_signed = access.borrow().goes_by_signature(&manager, &path, request.headers());
     let mut actor = None;
     let mut authorize = || {
-        let caller = access.borrow().admit(&method, request.headers())?;
+        let mut caller = access.borrow().admit(&method, request.headers())?;
+        match caller {
+            Caller::Loopback if path == "/metrics" => caller = Caller::LocalMonitor,
+            Caller::Loopback => account::check(owner)?,
+            _ => {}
+        }
         let session = manager.authorize(caller, address)?;
         actor = Some(session.name().to_owned());
         // A path that does not exist gets its 404. A route without a rule is for administrators.

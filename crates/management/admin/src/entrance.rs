@@ -55,7 +55,10 @@ impl Listener for Entrance {
         };
         let inside = Arc::clone(&self.inside);
         let Protection { tls, is_optional } = &self.protection;
-        let may_be_clear = *is_optional || from.ip().to_canonical().is_loopback();
+        let is_local = from.ip().to_canonical().is_loopback();
+        let may_be_clear = *is_optional || is_local;
+        let here = stream.local_addr().ok().filter(|_| is_local);
+        seat.owner.get_or_init(|| netlink::socket_owner(from, here?));
         let line = Line::New(stream, tls.clone());
         let silence = Box::pin(sleep(ADMIN_SILENCE));
         (Guest { line, may_be_clear, silence, seat, inside }, from)
@@ -79,8 +82,7 @@ impl Inside {
             let (_, longest) = seats.iter().enumerate().filter_map(idle).min()?;
             seats.swap_remove(longest).end();
         }
-        let doing = Mutex::new(Doing::Nothing(Instant::now()));
-        let seat = Arc::new(Seat { doing, reader: AtomicWaker::new(), cover: OnceLock::new() });
+        let seat = Arc::new(Seat::new());
         seats.push(Arc::clone(&seat));
         Some(seat)
     }
@@ -93,6 +95,8 @@ struct Seat {
     reader: AtomicWaker,
     /// Set when the first bytes have arrived.
     cover: OnceLock<Cover>,
+    /// The user of this machine who has made the connection.
+    owner: OnceLock<Option<u32>>,
 }
 
 /// Whether others can read a connection.
@@ -119,6 +123,15 @@ enum Doing {
 }
 
 impl Seat {
+    fn new() -> Seat {
+        Seat {
+            doing: Mutex::new(Doing::Nothing(Instant::now())),
+            reader: AtomicWaker::new(),
+            cover: OnceLock::new(),
+            owner: OnceLock::new(),
+        }
+    }
+
     fn idle_since(&self) -> Option<Instant> {
         match *lock(&self.doing) {
             Doing::Nothing(since) => Some(since),
@@ -199,6 +212,18 @@ impl Caller {
     /// The address of the other end.
     pub(crate) fn address(&self) -> IpAddr {
         self.1
+    }
+
+    /// The user of this machine who has made the connection, if that is known.
+    pub(crate) fn owner(&self) -> Option<u32> {
+        *self.0.owner.get()?
+    }
+
+    /// A connection of that user.
+    #[cfg(test)]
+    pub(crate) fn of_user(owner: Option<u32>) -> Caller {
+        let seat = Seat { owner: owner.into(), ..Seat::new() };
+        Caller(Arc::new(seat), std::net::Ipv4Addr::LOCALHOST.into())
     }
 
     /// Whether the connection is encrypted.

@@ -8,6 +8,7 @@ mod entrance;
 mod admission;
 mod line;
 mod access;
+mod account;
 mod auth;
 mod rules;
 mod token;

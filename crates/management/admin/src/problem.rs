@@ -75,6 +75,8 @@ pub(crate) enum Fault {
     Unauthorized,
     /// The token lacks a right.
     Forbidden,
+    /// It comes without a token from an account of the machine that may not manage the node.
+    OtherAccount,
     /// The `Host` is not this node's: the request may come from a web page (DNS rebinding).
     ForeignHost,
     /// A web page of another origin wants to change something.
@@ -110,6 +112,7 @@ impl Fault {
             }
             Fault::Unauthorized => (401, "unauthorized", "The request needs the admin token"),
             Fault::Forbidden => (403, "forbidden", "The token does not allow this"),
+            Fault::OtherAccount => (401, "other-account", "This account needs a token"),
             Fault::ForeignHost => (403, "foreign-host", "The Host header is not accepted"),
             Fault::ForeignOrigin => {
                 (403, "foreign-origin", "The request comes from another web page")

@@ -24,6 +24,8 @@ pub enum Caller {
     Browser,
     /// A program on the machine of a node without a token.
     Loopback,
+    /// Any account of that machine, which asks for the metrics.
+    LocalMonitor,
     /// Shows what may be a token of the mesh.
     Token(TokenSecret),
 }
@@ -59,6 +61,7 @@ impl Manager {
             Caller::AdminToken => local(TOKEN_FILE, Right::Admin),
             Caller::Browser => local(TOKEN_FILE, Right::Read),
             Caller::Loopback => local(LOOPBACK, Right::Admin),
+            Caller::LocalMonitor => local(LOOPBACK, Right::Read),
             Caller::Token(secret) => {
                 let state = self.0.log.leased_state().ok_or(Error::NoLease)?;
                 let found = state.authenticate(secret, self.0.process.date().as_secs());

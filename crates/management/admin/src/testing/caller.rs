@@ -43,7 +43,7 @@ impl Answer {
 }
 
 /// Sends requests without a token.
-pub(crate) struct Caller(Router);
+pub(crate) struct Caller(Router, Option<u32>);
 
 impl Caller {
     pub(crate) fn of(backend: &Arc<FakeBackend>) -> Caller {
@@ -52,7 +52,12 @@ impl Caller {
 
     pub(crate) fn under(backend: &Arc<FakeBackend>, access: Access) -> Caller {
         let (_, access) = tokio::sync::watch::channel(access);
-        Caller(router(backend.manager(), access))
+        Caller(router(backend.manager(), access), Some(0))
+    }
+
+    /// The same from a socket with another `owner` than root.
+    pub(crate) fn of_user(backend: &Arc<FakeBackend>, owner: Option<u32>) -> Caller {
+        Caller(Caller::of(backend).0, owner)
     }
 
     pub(crate) async fn get(&self, uri: &str) -> Answer {
@@ -74,7 +79,8 @@ impl Caller {
         fields: &[(HeaderName, &str)],
         body: String,
     ) -> Answer {
-        let mut request = Request::builder().method(method).uri(uri);
+        let connection = axum::extract::ConnectInfo(crate::entrance::Caller::of_user(self.1));
+        let mut request = Request::builder().method(method).uri(uri).extension(connection);
         if !fields.iter().any(|(name, _)| *name == HOST) {
             request = request.header(HOST, "localhost:9000");
         }

@@ -206,3 +206,24 @@ fn token(text: &str) -> (tempfile::TempDir, Token) {
     let token = Token::read(&file).unwrap();
     (directory, token)
 }
+
+#[tokio::test]
+async fn without_a_token_other_accounts_read_only_metrics_and_probes() {
+    let backend = FakeBackend::new();
+    let own = nix::unistd::geteuid().as_raw();
+    assert_eq!(Caller::of_user(&backend, Some(own)).get("/v1/distributions").await.status, 200);
+    let daemon = nix::unistd::User::from_name("daemon").unwrap().unwrap().uid.as_raw();
+    for (owner, next_step) in [
+        (Some(daemon), "sudo usermod -aG shoal daemon"),
+        (Some(4_000_000), "send a token"),
+        (None, "set admin.token_file"),
+    ] {
+        let caller = Caller::of_user(&backend, owner);
+        caller.get("/v1/distributions").await.is_problem(401, "other-account", next_step);
+        let backup = caller.send("POST", "/v1/backup", json!({})).await;
+        backup.is_problem(401, "other-account", next_step);
+        for path in ["/metrics", "/healthz"] {
+            assert_eq!(caller.get(path).await.status, 200, "{path}");
+        }
+    }
+}

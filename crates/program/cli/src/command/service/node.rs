@@ -121,6 +121,7 @@ async fn set_up(source: &Path, caller: Option<u32>, changes: &mut Changes) -> an
     needed.extend(paths_in_variables());
 
     let user = NODE.create_user(changes)?;
+    admit_caller(changes)?;
     sandbox::open(NODE, user, &needed, changes)?;
     let program = systemd::install_program(changes)?;
     let unit = &UNIT[UNIT.find("[Unit]").unwrap_or_default()..];
@@ -151,6 +152,19 @@ async fn set_up(source: &Path, caller: Option<u32>, changes: &mut Changes) -> an
         systemd::relabel(DATA_DIR);
     }
     NODE.start(changes).await
+}
+
+/// Lets the account that has called sudo use the admin port, which admits the group `shoal`.
+fn admit_caller(changes: &mut Changes) -> anyhow::Result<()> {
+    let Some(name) = std::env::var("SUDO_USER").ok().filter(|it| it != "root") else {
+        return Ok(());
+    };
+    if !systemd::run("id", &["-Gn", &name])?.split(' ').any(|group| group == NODE.name) {
+        systemd::run("usermod", &["-aG", NODE.name, &name])?;
+        changes.say(format!("added {name} to the group shoal, whose members may manage the node"));
+        changes.on_undo(move || systemd::run("gpasswd", &["-d", &name, NODE.name]).map(drop));
+    }
+    Ok(())
 }
 
 fn move_node(

@@ -116,7 +116,9 @@ impl Service {
         let name = self.name;
         if self.user().is_none() {
             let home = ["--home-dir", self.home, "--no-create-home"];
-            let account = ["--system", "--user-group", "--shell", "/usr/sbin/nologin", name];
+            // The group may be there already, for the accounts that manage a node.
+            run("groupadd", &["--force", "--system", name])?;
+            let account = ["--system", "--gid", name, "--shell", "/usr/sbin/nologin", name];
             run("useradd", &[&home[..], &account].concat())?;
             changes.say(format!("created the user {name}"));
         }
