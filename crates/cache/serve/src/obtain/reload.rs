@@ -5,10 +5,12 @@
 //! (RFC 9111 §5.2.1). The fill then goes on for the cache.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use caching::{Plan, RequestDirectives};
 use flow::Reloads;
+use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use http::HeaderValue;
 use http::header::CACHE_CONTROL;
@@ -24,10 +26,11 @@ use crate::buffer::reader::Reader;
 use crate::buffer::{FillBuffer, FillHead};
 use crate::cache::gate;
 use crate::cache::lookup::{self, Found};
-use crate::cache_request::{CacheRequest, Consistency};
+use crate::cache_request::{CacheRequest, Consistency, Purpose};
 use crate::failure::CacheError;
 use crate::fill::collapse::Collapsed;
 use crate::fill::{Resources, share};
+use crate::limits::comparisons::{self, VIEWER_WAIT};
 use crate::route::Route;
 use crate::world::World;
 
@@ -114,8 +117,12 @@ impl Context<'_> {
         let Context { world, request, found, attempt, .. } = self;
         let is_due =
             attempt.is_reload && request.purpose.is_for_viewer() && request.has_credentials();
-        if is_due && count_shared(world, request, found).is_ok() {
-            collapse::refresh(world, request, found);
+        if is_due
+            && let Some(plain) = collapse::for_all(request, found)
+            && count_shared(world, request, found).is_ok()
+        {
+            let request = CacheRequest { purpose: Purpose::Refresh, ..plain };
+            world.host.spawn(refresh(Arc::clone(world), request).map(drop).boxed());
         }
     }
 
@@ -148,6 +155,17 @@ impl Context<'_> {
         self.account.detail = Some("reload-timeout");
         Some(step)
     }
+}
+
+/// The origin may refuse `request`, which lacks the viewer's credentials, so it counts as a comparison.
+async fn refresh(world: Arc<World>, request: CacheRequest) -> Option<()> {
+    let mut permit = comparisons::permit(&world, &request, VIEWER_WAIT).await?;
+    let found = lookup::find(&world, &request);
+    let lead = collapse::wanted(&world, &request, &found).lead_alone(&world);
+    let own = Box::new(request.clone());
+    let reader = collapse::start(&world, own, lead, &found, None, Resources::default());
+    permit.answered(reader.head().await.ok()??.head.status);
+    Some(())
 }
 
 fn count(

@@ -320,3 +320,19 @@ fn reload_with_credentials_updates_the_shared_copy() {
         assert_eq!(lab.ask("e1", Ask::get("/a").with("cookie:ann")).body(), version);
     }
 }
+
+#[test]
+fn reloads_of_a_page_that_now_needs_a_login_cost_the_viewer_one_refusal() {
+    let lab = warm_mesh();
+    lab.origin.by("/a", |seen| match seen.headers.contains_key("authorization") {
+        true => Reply::new(FRESH, "new"),
+        false => Reply::status(401, "", ""),
+    });
+    let before = lab.origin.count();
+    for _ in 0..10 {
+        let lines = format!("{}|authorization:Basic YTpi", RELOADS[0]);
+        assert_eq!(reload(&lab, "e1", &lines).body(), "new");
+        pass_ticks(&lab, 20);
+    }
+    assert_eq!(lab.origin.count() - before, 10 + 1);
+}
