@@ -77,7 +77,9 @@ pub fn confirm(
     follows_304: bool,
 ) -> Confirmation {
     let is_known = |name: &HeaderName| is_impersonal(name) || answer.contains_key(name);
-    let is_named = held.contains_key(ETAG) && names_version(held, answer);
+    // Files with a weak tag may differ in a watermark, which their lengths can show.
+    let is_named =
+        EntityTag::of(held).is_some_and(|it| it.is_strong()) && names_version(held, answer);
     match status {
         StatusCode::NOT_MODIFIED if is_named && held.keys().all(is_known) => {}
         StatusCode::NOT_MODIFIED => return Confirmation::Incomplete,
@@ -140,9 +142,10 @@ mod tests {
     }
 
     #[test]
-    fn date_alone_confirms_nothing() {
+    fn date_or_weak_tag_alone_confirms_nothing() {
         let held = format!("last-modified:{NOON}");
         assert_eq!(verdict(&held, 304, &held), Confirmation::Incomplete);
+        assert_eq!(verdict("etag:W/\"1\"", 304, "etag:W/\"1\""), Confirmation::Incomplete);
         let sized = |bytes| fields(&format!("{held}|content-length:{bytes}"));
         assert!(!is_file(StatusCode::OK, &sized(SLICED_BYTES_MIN - 1)));
         assert!(is_file(StatusCode::OK, &sized(SLICED_BYTES_MIN)));
