@@ -8,6 +8,8 @@
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+pub use model::origin::is_public;
+
 /// Where clouds answer with a machine's keys, beside the link-local 169.254.169.254: Alibaba,
 /// Oracle, Azure, AWS and Google.
 const METADATA: [IpAddr; 5] = [
@@ -105,21 +107,6 @@ fn meant(ip: IpAddr) -> IpAddr {
             IpAddr::from([a, b, c, d])
         }
         other => other,
-    }
-}
-
-/// Whether everybody could reach `ip` (the IANA registries of special-purpose addresses).
-pub fn is_public(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => {
-            let [a, b, c, _] = ip.octets();
-            let is_shared = a == 100 && b & 0xc0 == 64;
-            let is_for_tests = a == 198 && b & 0xfe == 18;
-            let is_reserved = a == 0 || a >= 240 || [a, b, c] == [192, 0, 0];
-            !(ip.is_private() || ip.is_loopback() || is_shared || is_for_tests || is_reserved)
-        }
-        // Only 2000::/3 is assigned; 2002::/16 contains IPv4 addresses of any kind (RFC 3056).
-        IpAddr::V6(ip) => ip.segments()[0] & 0xe000 == 0x2000 && ip.segments()[0] != 0x2002,
     }
 }
 

@@ -34,6 +34,7 @@ use crate::viewer_certificate::{CertificateChoice, ClientRoots, HttpVersion, Vie
 
 mod check;
 mod cookies;
+mod guards;
 mod headers;
 mod hosts;
 mod methods;
@@ -142,8 +143,7 @@ pub struct Distribution {
     #[serde(default, skip_serializing_if = "Images::is_off")]
     pub images: Images,
     /// With `images`: whether edges answer Next.js's `/_next/image`. That is a second URL for every
-    /// image, which a proxy in front does not guard. By default they do, unless the request has
-    /// HTTP/1.0 or a forwarding header.
+    /// image, which a proxy in front does not guard. The preset `nextjs` sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nextjs_images: Option<bool>,
     /// The `[[dns_provider]]` at which the `A` and `AAAA` records of its domains follow the healthy

@@ -9,6 +9,7 @@ use crate::bounds;
 use crate::name::{Invalid, NodeName};
 use crate::url::{Authority, Host, Url};
 
+mod server;
 mod protocol;
 mod host_header;
 mod path;
@@ -28,6 +29,7 @@ pub use health_check::HealthCheck;
 pub use host_header::HostHeader;
 pub use path::OriginPath;
 pub use protocol::{OriginHttpVersion, OriginProtocolPolicy};
+pub use server::{Server, is_public};
 pub use shield::ShieldChoice;
 pub use streams::is_event_stream;
 pub use tunnel::{local_name, tunnel_name};
