@@ -42,6 +42,7 @@ pub async fn connection(stream: DuplexStream, visit: Arc<dyn Visit>, has_proxy_h
     let viewer = SocketAddr::from(([192, 0, 2, 7], 9));
     let proxies = has_proxy_header.then(|| Prefix::around(viewer.ip(), 32));
     let terms = Arc::new(Terms {
+        trusts_forwarded_host: true,
         visit,
         limits: Limits::default(),
         proxies: proxies.into_iter().collect(),

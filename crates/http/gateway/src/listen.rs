@@ -98,6 +98,7 @@ impl Shared {
             visit: Arc::clone(&self.visit),
             limits: settings.limits,
             proxies: Arc::clone(&settings.trusted_proxies),
+            trusts_forwarded_host: settings.trusts_forwarded_host,
             proxy_header: settings.proxy_protocol.then(Once::new),
             shutdown: self.shutdown.clone(),
             tasks: self.tasks.clone(),

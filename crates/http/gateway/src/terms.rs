@@ -26,8 +26,10 @@ use crate::{going_away, target};
 pub struct Settings {
     /// The limits. `connections` keeps the value that it had at the start.
     pub limits: Limits,
-    /// The proxies whose `X-Forwarded-*` headers are trusted.
+    /// The proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are trusted.
     pub trusted_proxies: Arc<[Prefix]>,
+    /// Whether their `X-Forwarded-Host` is trusted too. Most proxies pass the viewer's on.
+    pub trusts_forwarded_host: bool,
     /// Whether these proxies must begin each connection with a header of the PROXY protocol.
     pub proxy_protocol: bool,
 }
@@ -74,6 +76,7 @@ pub(crate) struct Terms {
     pub(crate) limits: Limits,
     /// The proxies whose `X-Forwarded-*` fields are trusted.
     pub(crate) proxies: Arc<[Prefix]>,
+    pub(crate) trusts_forwarded_host: bool,
     /// Whether these proxies begin every connection with a PROXY header, and whether one has been
     /// reported that does not.
     pub(crate) proxy_header: Option<Once>,
@@ -147,7 +150,7 @@ impl Terms {
             request.channel.is_from_proxy = true;
         }
         let arrival = policy::arrival(proxies, (sender, request.scheme), &request.headers);
-        if let Some(host) = arrival.host {
+        if let Some(host) = arrival.host.filter(|_| self.trusts_forwarded_host) {
             request.host = target::authority(host)?.to_owned();
         }
         (request.viewer, request.scheme) = (arrival.viewer, arrival.scheme);

@@ -80,7 +80,9 @@ where
     let trusted_proxies =
         proxies.iter().map(|proxy| model::Prefix::parse(proxy).unwrap()).collect();
     let listener = Listener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    attend(listener, Settings { limits, trusted_proxies, proxy_protocol: false }, answer)
+    let settings =
+        Settings { limits, trusted_proxies, trusts_forwarded_host: true, proxy_protocol: false };
+    attend(listener, settings, answer)
 }
 
 fn attend<F, A>(listener: Listener, settings: Settings, answer: F) -> Door

@@ -97,6 +97,8 @@ pub struct Config {
     pub countries_file: Option<PathBuf>,
     /// Proxies that are trusted to name the viewer's address.
     pub(crate) trusted_proxies: Vec<Prefix>,
+    /// Whether they name the viewer's host too.
+    pub(crate) trusts_forwarded_host: bool,
     /// Whether these proxies begin each connection with a header of the PROXY protocol.
     pub(crate) proxy_protocol: bool,
     /// Limits for viewers' connections.
@@ -156,6 +158,7 @@ impl Config {
         gateway::Settings {
             limits: gateway::Limits { connections, ..self.limits },
             trusted_proxies: self.trusted_proxies.as_slice().into(),
+            trusts_forwarded_host: self.trusts_forwarded_host,
             proxy_protocol: self.proxy_protocol,
         }
     }
@@ -210,6 +213,7 @@ impl Config {
             proxy_protocol: proxy_protocol(&file.http)?,
             countries_file: file.http.countries_file,
             trusted_proxies: file.http.trusted_proxies,
+            trusts_forwarded_host: file.http.trust_forwarded_host,
             fetches_per_viewer_max: (file.http.fetches_per_viewer_max)
                 .map_or(Ok(VIEWER_FETCHES_MAX), |it| it.checked("http.fetches_per_viewer_max"))?,
             streams_per_viewer_max: (file.http.streams_per_viewer_max)

@@ -25,6 +25,14 @@ async fn only_a_trusted_proxy_can_name_the_viewer() {
 }
 
 #[tokio::test]
+async fn by_default_not_even_a_trusted_proxy_names_another_host() {
+    let trusted_proxies = [model::Prefix::parse("127.0.0.0/8").unwrap()].into();
+    let listener = Listener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let door = attend(listener, Settings { trusted_proxies, ..Settings::default() }, told);
+    assert!(ask(&door, PROXIED).await.ends_with("\r\n203.0.113.9 https inner;"));
+}
+
+#[tokio::test]
 async fn a_host_from_a_proxy_is_checked_as_strictly() {
     let door = open_trusting(&["127.0.0.0/8"], Limits::default(), told);
     for host in ["*", "a b", "u@a", "a/b"] {

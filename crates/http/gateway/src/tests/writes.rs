@@ -95,6 +95,7 @@ impl Client {
             visit: Arc::new(Answering(answer)),
             limits: Limits::default(),
             proxies: Arc::default(),
+            trusts_forwarded_host: false,
             proxy_header: None,
             shutdown: CancellationToken::new().into(),
             tasks: Tasks::default(),

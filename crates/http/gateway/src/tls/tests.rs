@@ -108,6 +108,7 @@ impl Door {
             visit: Arc::new(Site),
             limits: Limits::default(),
             proxies: Arc::default(),
+            trusts_forwarded_host: false,
             proxy_header: None,
             shutdown: CancellationToken::new().into(),
             tasks: Tasks::default(),

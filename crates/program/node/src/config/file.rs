@@ -159,10 +159,14 @@ pub(super) struct HttpTable {
     /// MaxMind database, or CSV table of prefixes or ranges, with the countries of viewers.
     #[schema(value_type = Option<String>)]
     pub(super) countries_file: Option<PathBuf>,
-    /// Prefixes of proxies whose `X-Forwarded-*` headers are trusted, such as `10.0.0.0/8`.
+    /// Prefixes of proxies that name the viewer's address and scheme, such as `10.0.0.0/8`.
     #[serde(default)]
     #[schema(value_type = Vec<String>)]
     pub(super) trusted_proxies: Vec<Prefix>,
+    /// Whether the `X-Forwarded-Host` of trusted proxies chooses the site. They must always set it.
+    #[serde(default)]
+    #[schema(default = false)]
+    pub(super) trust_forwarded_host: bool,
     /// Whether trusted proxies begin each connection with a PROXY protocol header.
     #[serde(default)]
     #[schema(default = false)]

@@ -18,12 +18,13 @@ use crate::system::logging;
 
 /// The keys that [`Reloader::apply`] puts into effect, besides those of folders. All others need a
 /// restart.
-const RELOADABLE: [&str; 9] = [
+const RELOADABLE: [&str; 10] = [
     "admin.token_file",
     "http.connections_per_viewer_max",
     "http.countries_file",
     "http.drain_seconds",
     "http.proxy_protocol",
+    "http.trust_forwarded_host",
     "http.trusted_proxies",
     "https.certificate",
     "log.level",
