@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::header::{LOCATION, RANGE, VARY};
-use http::{HeaderValue, StatusCode, Version};
+use http::{HeaderValue, StatusCode};
 use model::behavior::Methods;
 use model::image::{Fit, Format, Transform};
 use model::protocol::IMAGE_URLS_PROTOCOL;
@@ -47,18 +47,9 @@ pub(crate) fn source(request: &ViewerRequest) -> Result<Option<Box<Source>>, Ref
     let path = path.ok_or_else(|| bad_request("the parameter url must be the path of an image"))?;
     let source =
         Attributes { path: policy::asked(distribution, path), ..Attributes::clone(requested_url) };
-    let is_answered =
-        url.is_exact && distribution.nextjs_images.unwrap_or_else(|| !may_be_proxied(request));
+    let is_answered = url.is_exact && distribution.nextjs_images == Some(true);
     let resolved = Resolved::of(distribution.clone(), Arc::new(source));
     Ok(Some(Box::new(Source { resolved, target, is_answered })))
-}
-
-/// A proxy in front may guard the source's path, and not `/_next/image`. nginx adds no header unless
-/// it is told to, but uses HTTP/1.0.
-fn may_be_proxied(request: &ViewerRequest) -> bool {
-    request.version < Version::HTTP_11
-        || request.hides_forwarding
-        || request.headers.keys().any(policy::purge::is_forwarding_header)
 }
 
 /// Replaces `/_next/image` by its source.

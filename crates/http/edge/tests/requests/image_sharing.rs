@@ -15,6 +15,7 @@ fn lab(headers: &str, content: &'static str) -> Lab {
 
 fn lab_with(mut site: Value, behavior: Value, headers: &str, content: &'static str) -> Lab {
     site["images"] = site.get("images").cloned().unwrap_or(json!(true));
+    site["nextjs_images"] = true.into();
     let lab = Lab::with_keys(site, behavior);
     let headers = format!("{JPEG}|{headers}");
     lab.origin.otherwise(move |seen| Reply::new(&headers, content).or_not_modified(seen));

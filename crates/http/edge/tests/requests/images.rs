@@ -9,6 +9,7 @@ const NEXTJS: &str = "/_next/image?url=%2Fa.jpg&w=64&q=75";
 
 fn lab(mut keys: Value) -> Lab {
     keys["images"] = json!({ "paths": ["/avatar/*"] });
+    keys["nextjs_images"] = true.into();
     let lab = Lab::with_keys(keys, json!({}));
     publish(&lab, PHOTO, "one");
     lab
@@ -282,7 +283,7 @@ fn stale_size_is_refreshed_in_the_background() {
 fn nextjs_url_is_resized_for_viewers_with_a_session_and_after_a_redirect_rule() {
     let rules = json!([{ "when": { "path": "/old.jpg" }, "redirect": { "to": "/a.jpg" } }]);
     let lab = Lab::with_keys(
-        json!({ "images": true, "rules": rules }),
+        json!({ "images": true, "nextjs_images": true, "rules": rules }),
         json!({ "bypass": { "cookies": ["session"] } }),
     );
     publish(&lab, PHOTO, "one");

@@ -1,6 +1,5 @@
 //! Who answers `/_next/image`: the edge, or the origin after the guards of the source.
 
-use http::Version;
 use lab::{Ask, Lab, Reply};
 use serde_json::{Value, json};
 
@@ -15,22 +14,11 @@ fn lab(mut keys: Value) -> Lab {
 }
 
 #[test]
-fn edge_does_not_answer_behind_a_proxy_unless_the_key_says_so() {
-    type Change = fn(Ask) -> Ask;
-    let requests: [(Change, bool); 5] = [
-        (|it| it, true),
-        (|it| it.in_version(Version::HTTP_2), true),
-        (|it| it.in_version(Version::HTTP_10), false),
-        (|it| it.with("x-forwarded-for:192.0.2.9"), false),
-        (|it| it.with("via:1.1 proxy|connection:via"), false),
-    ];
-    for key in [None, Some(true), Some(false)] {
-        for (at, (send, is_direct)) in requests.into_iter().enumerate() {
-            let lab = lab(json!({ "nextjs_images": key }));
-            assert_eq!(lab.ask("e1", send(Ask::get(URL))).status(), 200);
-            let expected = if key.unwrap_or(is_direct) { "/a.jpg" } else { URL };
-            assert_eq!(lab.origin.seen()[0].target, expected, "{key:?}, request {at}");
-        }
+fn edge_answers_only_if_the_key_says_so() {
+    for (key, expected) in [(None, URL), (Some(true), "/a.jpg"), (Some(false), URL)] {
+        let lab = lab(json!({ "nextjs_images": key }));
+        assert_eq!(lab.get("e1", URL).status(), 200);
+        assert_eq!(lab.origin.seen()[0].target, expected, "{key:?}");
     }
 }
 

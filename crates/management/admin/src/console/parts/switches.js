@@ -54,8 +54,6 @@ const SWITCHES = {
     isOn: ({ images }) => Boolean(images),
     set(site, isOn) {
       site.images = isOn ? site.images || true : undefined;
-      // Only a site with the preset nextjs gets /_next/image, a second URL for every image.
-      if (isOn) site.nextjs_images ??= false;
     },
   },
   "Block AI crawlers": {
