@@ -7,10 +7,10 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::origin::HostHeader;
+use model::origin::{HostHeader, Server};
 use model::resource::{Document, Key, Kind};
 use model::sort::CollectTree;
-use model::{Distribution, Host, Invalidation, Right, Token, certificate_names};
+use model::{Distribution, Host, Invalidation, Origin, Right, Token, certificate_names};
 
 use crate::acme;
 use crate::command::{Batch, Change, Command};
@@ -236,10 +236,27 @@ impl State {
         let gives_domain = site.dns.is_some() && !site.new_hosts(old).is_empty();
         let changed = changed_grant(self, site).or_else(|| site.changed_mesh_setting(old));
         let changed = changed.or(gives_domain.then_some("a new domain, while the site has `dns`,"));
+        let changed = changed.or_else(|| self.new_private_server(token, site));
         match changed.or_else(|| self.joined_limit(token, site)) {
             Some(key) => Err(Denial::Setting(format!("site {}: {key}", site.name))),
             None => Ok(()),
         }
+    }
+
+    /// Through a server that only nodes reach, a site could read what another one guards.
+    fn new_private_server(&self, token: &Token, site: &Distribution) -> Option<&'static str> {
+        let own = || self.distributions().filter(|it| token.covers(it.name.as_str()));
+        let is_closed = |server: &Server| server.is_private() || self.is_guarded(server);
+        let is_new = |server: &Server| own().all(|it| !it.contacted_servers().contains(server));
+        // The loopback of another node is another server.
+        let is_moved = |origin: &&Origin| {
+            let mut known = own().flat_map(|it| &it.origins);
+            !known.any(|it| it.via == origin.via && it.servers().eq(origin.servers()))
+        };
+        let mut moved = site.origins.iter().filter(|it| it.has_address()).filter(is_moved);
+        (site.contacted_servers().iter().any(|server| is_closed(server) && is_new(server))
+            || moved.any(|origin| origin.servers().any(|server| server.is_private())))
+        .then_some("a private address, or that of another site's guarded origin,")
     }
 
     /// Sites with equal limits for one server share them, so one could use up another's.

@@ -4,7 +4,8 @@ use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use model::{CacheShare, Distribution, DistributionName, Host};
+use model::origin::Server;
+use model::{CacheShare, Distribution, DistributionName, Host, Origin};
 use serde::{Deserialize, Serialize};
 
 use crate::document;
@@ -19,7 +20,14 @@ pub(super) struct Distributions {
     /// For each name that has aliases below it, how many.
     parents: OrdMap<String, usize>,
     shares: CacheShares,
+    /// For each server behind sites that restrict viewers, how often they name it.
+    guarded: OrdMap<Server, usize>,
+    /// Whether the site of `shoal serve` would give everybody what such a server has.
+    first_site_bypasses_guards: bool,
 }
+
+/// The name of the site that `shoal serve` makes.
+const FIRST_SITE: &str = "site";
 
 /// The distributions with a `cache_share`. Cloning and comparing are cheap while nothing changes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -29,6 +37,18 @@ impl State {
     /// The shares of the distributions that have any.
     pub fn cache_shares(&self) -> &CacheShares {
         &self.distributions.shares
+    }
+
+    /// Whether the site that answers for all other hosts is that of `shoal serve`, and has no guard,
+    /// although another site guards its origin.
+    #[inline]
+    pub fn first_site_bypasses_guards(&self) -> bool {
+        self.distributions.first_site_bypasses_guards
+    }
+
+    /// Whether a site that restricts its viewers has an origin at `server`.
+    pub(super) fn is_guarded(&self, server: &Server) -> bool {
+        self.distributions.guarded.contains_key(server)
     }
 
     /// Whether an alias is a subdomain of `name`, at any depth.
@@ -108,7 +128,11 @@ impl Distributions {
         if !distribution.cache_share.is_default() {
             self.shares.0.insert(distribution.name.clone(), distribution.cache_share);
         }
+        for server in guarded_servers(&distribution) {
+            *self.guarded.entry(server).or_default() += 1;
+        }
         self.named.insert(distribution.name.clone(), distribution);
+        self.judge_first_site();
     }
 
     /// Removes one with its aliases.
@@ -125,7 +149,27 @@ impl Distributions {
         if !old.cache_share.is_default() {
             self.shares.0.remove(name);
         }
+        for server in guarded_servers(&old) {
+            if let Some((server, count @ 2..)) = self.guarded.remove_with_key(&server) {
+                self.guarded.insert(server, count - 1);
+            }
+        }
+        self.judge_first_site();
     }
+
+    fn judge_first_site(&mut self) {
+        self.first_site_bypasses_guards = self.with_alias("*").is_some_and(|(_, site)| {
+            let mut servers = site.origins.iter().flat_map(Origin::servers);
+            site.name.as_str() == FIRST_SITE
+                && !site.restricts_viewers()
+                && servers.any(|server| self.guarded.contains_key(&server))
+        });
+    }
+}
+
+fn guarded_servers(site: &Distribution) -> impl Iterator<Item = Server> {
+    let origins = if site.restricts_viewers() { &site.origins[..] } else { &[] };
+    origins.iter().flat_map(Origin::servers)
 }
 
 /// The names above `host`: `b.c` and `c` for `a.b.c`.

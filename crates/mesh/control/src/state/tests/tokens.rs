@@ -51,7 +51,11 @@ fn two_sites() -> Log {
 
 #[test]
 fn token_for_one_site_takes_nothing_of_the_others() {
-    let (log, shop) = (two_sites(), token("t", Right::Admin, Some(&["shop", "new"])));
+    let (mut log, shop) = (two_sites(), token("t", Right::Admin, Some(&["shop", "new"])));
+    let staff = json!({ "origin": "http://staff.lan", "rules": [{ "block": true }] });
+    log.apply(vec![with("staff", staff)]).unwrap();
+    let redirects = json!({ "domain_name": "app", "follow_redirects": ["127.0.0.1:9000"] });
+    let auth = json!({ "forward_auth": { "url": "http://192.168.0.7/" } });
     let access = json!({ "kind": "s3", "region": "eu", "credentials": "env" });
     let bucket = json!({ "origins": [{ "domain_name": "blog.s3", "access": access }] });
     let later = Token { expires: None, ..token("u", Right::Read, Some(&["shop"])) };
@@ -73,6 +77,13 @@ fn token_for_one_site_takes_nothing_of_the_others() {
         (vec![group("shared", "own")], "the key group shared"),
         (vec![public_key("shared")], "the public key shared"),
         (vec![public_key("unrelated")], "the public key unrelated"),
+        (vec![with("shop", json!({ "origin": "https://shop.example.org" }))], ""),
+        (vec![with("shop", json!({ "origin": "http://localhost:3000" }))], "a private address"),
+        (vec![with("shop", json!({ "origin": "http://10.0.0.7" }))], "a private address"),
+        (vec![with("shop", json!({ "origin": "http://[fd00::7]" }))], "a private address"),
+        (vec![with("shop", json!({ "origin": "http://staff.lan" }))], "another site's guarded"),
+        (vec![with("shop", json!({ "origins": [redirects] }))], "a private address"),
+        (vec![with("shop", json!({ "rules": [auth] }))], "a private address"),
         (vec![with("shop", bucket)], "an origin with `access`"),
         (vec![with("shop", json!({ "logging": { "prefix": "blog/" } }))], "logging.prefix"),
         (vec![Change::put(token("u", Right::Read, None))], "whole mesh"),
