@@ -28,7 +28,7 @@ pub enum Change {
         scope: Scope,
         /// The time.
         time: Duration,
-        /// Whether the origin has said that it is shorter.
+        /// Whether it is the minimum for all responses, and not the default for those without a TTL.
         is_stated: bool,
     },
     /// Responses are kept that are the same for all viewers.
@@ -131,8 +131,8 @@ impl Change {
                 }
             }
             Change::Lifetime { time, is_stated, .. } => match is_stated {
-                true => policy.min_ttl_seconds = seconds(*time),
-                false => policy.default_ttl_seconds = seconds(*time),
+                true => lengthen(&mut policy.min_ttl_seconds, *time),
+                false => lengthen(&mut policy.default_ttl_seconds, *time),
             },
             Change::Share { obstacle, time, .. } => {
                 match obstacle {
@@ -142,7 +142,7 @@ impl Change {
                     Obstacle::Other => {}
                 }
                 if let Some(time) = time {
-                    policy.min_ttl_seconds = seconds(*time);
+                    lengthen(&mut policy.min_ttl_seconds, *time);
                 }
             }
             Change::StaleIfError { time, .. } => policy.stale_if_error_seconds = seconds(*time),
@@ -161,6 +161,11 @@ fn remember(responses: &mut Vec<CustomErrorResponse>, status: u16, seconds: u32)
             error_caching_min_ttl_seconds: seconds,
         }),
     }
+}
+
+/// The replay takes `time` as a minimum, so no setting gets shorter.
+fn lengthen(setting: &mut u32, time: Duration) {
+    *setting = seconds(time).max(*setting);
 }
 
 fn seconds(time: Duration) -> u32 {

@@ -181,7 +181,12 @@ fn steady(trace: &Trace, scopes: &Scopes<'_>, changes: &[Change]) -> Vec<Found> 
         let kept: Vec<&Request> = requests.iter().filter(is_kept).copied().collect();
         if let Some((steadiness, time)) = lifetimes::steadiness(&kept, key) {
             let is_stated = kept.iter().filter(|one| one.seen.shelf_life.is_stated).count();
-            let is_stated = is_stated * 2 > kept.len();
+            // A default would also replace the longer lifetimes, which a minimum keeps.
+            let is_longer = |one: &&Request| {
+                let life = one.seen.shelf_life;
+                !life.is_stated && life.fresh_ms > model::evidence::milliseconds(time)
+            };
+            let is_stated = is_stated * 2 > kept.len() || kept.iter().any(is_longer);
             let change = Change::Lifetime { scope: scope.clone(), time, is_stated };
             found.push((change, Reason::Steady(steadiness)));
         }

@@ -205,7 +205,8 @@ fn life(terms: Terms, is_stated: bool) -> ShelfLife {
 /// served if only the obstacle were gone.
 fn shelf_life(request: &CacheRequest, head: &Head, terms: Result<Terms, Unstorable>) -> ShelfLife {
     let rules = request.rules(head.status, &head.headers);
-    let is_stated = caching::states_lifetime(&head.headers, rules.policy);
+    let is_stated =
+        rules.default_ttl.is_some() || caching::states_lifetime(&head.headers, rules.policy);
     let obstacle = match terms {
         Ok(terms) => return life(terms, is_stated),
         Err(Unstorable::NeverFresh) => return ShelfLife { is_stated, ..ShelfLife::default() },

@@ -164,7 +164,7 @@ pub struct ShelfLife {
     pub fresh_ms: u32,
     /// For how many milliseconds it may be served after that, while it is refreshed.
     pub stale_ms: u32,
-    /// Whether the origin has said for how long it is fresh.
+    /// Whether the origin or an entry of `origin_responses` has said for how long it is fresh.
     pub is_stated: bool,
     /// Why it was not kept.
     pub obstacle: Option<Obstacle>,
