@@ -24,5 +24,5 @@ pub use traits::{
     Functions, Host, ImageClient, ImageJob, ImageProcessor, Interim, Journal, JwtKey, Knowledge,
     Ledger, Members, Mesh, Mirrored, NoCountries, Noted, OriginAnswer, OriginError, OriginReport,
     OriginRequest, Origins, Outline, Ownership, Page, PeerAnswer, PeerError, Peers, Purged, Purger,
-    RelayFrames, SiteKeys, Store,
+    RelayFrames, SiteKeys, Store, ViewerCertificates,
 };

@@ -178,6 +178,12 @@ impl dyn Peers + '_ {
     }
 }
 
+/// The certificates with which a node serves viewers.
+pub trait ViewerCertificates: Send + Sync {
+    /// Whether one of them is for `host`.
+    fn cover(&self, host: &str) -> bool;
+}
+
 /// A table of the countries of addresses.
 pub trait Countries: Send + Sync {
     /// The country of `viewer`, if the table knows it.

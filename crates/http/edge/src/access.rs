@@ -9,7 +9,7 @@ use caching::{CDN_LOOP, Expectation};
 use model::CacheBehavior;
 use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
-use policy::Denied;
+use policy::{Denied, Scheme};
 use ports::Account;
 use serve::{World, origin};
 
@@ -121,6 +121,17 @@ pub(crate) fn redirect_to_https(request: &ViewerRequest) -> Result<(), Refusal> 
     match policy::admit(request.behavior(), request.scheme, &request.method) {
         Err(redirect @ Denied::Redirect(_)) => Err(Refusal::Denied(redirect)),
         Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+/// Redirects to HTTPS if the host has a certificate here, since a password is sent as it is.
+pub(crate) fn protect_password(edge: &Edge, request: &ViewerRequest) -> Result<(), Refusal> {
+    let host = request.resolved.requested_url.host.as_str();
+    let has_https = || edge.ports.certificates.as_ref().is_some_and(|it| it.cover(host));
+    // Such a request does not leave the viewer's machine, and `serve` certifies that name itself.
+    match request.scheme == Scheme::Http && host != "localhost" && has_https() {
+        true => Err(Refusal::Denied(Denied::Redirect(policy::redirect_status(&request.method)))),
+        false => Ok(()),
     }
 }
 

@@ -65,7 +65,10 @@ pub(crate) fn describe(
     if edge.rehearsals.has_any() && kind != Kind::Fragment {
         account.observation = edge.rehearsals.observe(world, &host, &request);
     }
-    let resolved = resolve(exact.or_else(|| state.alias_for(&host)), &host, path, page, account)?;
+    let is_open =
+        |(alias, _): &(&Host, _)| !state.first_site_bypasses_guards() || alias.as_str() != "*";
+    let found = exact.or_else(|| state.alias_for(&host)).filter(is_open);
+    let resolved = resolve(found, &host, path, page, account)?;
     Ok(Described::Request(Box::new(ViewerRequest {
         kind,
         allowed_io: Io::ALL,

@@ -74,6 +74,8 @@ use rules::KeySets;
 pub struct Ports {
     /// Finds the country of a viewer.
     pub countries: Arc<dyn Countries>,
+    /// Those of the port for HTTPS, if this node has one.
+    pub certificates: Option<Arc<dyn ports::ViewerCertificates>>,
     /// Verifies and encrypts with the public keys of sites.
     pub site_keys: Arc<dyn SiteKeys>,
     /// Checks passwords and tokens for rules, if this node does.

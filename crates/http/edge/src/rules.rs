@@ -30,7 +30,7 @@ use crate::{Edge, access, behaviors};
 pub(crate) use key_sets::KeySets;
 pub use key_sets::key_errors;
 use lookups::Lookups;
-pub(crate) use request::{change_headers, choose_origin, pack_headers};
+pub(crate) use request::{apply_to_headers, change_headers, choose_origin, pack_headers};
 
 /// The rules that a request meets.
 #[derive(Default)]
@@ -70,9 +70,26 @@ pub(crate) fn find(edge: &Edge, request: &ViewerRequest, account: &mut Account) 
     let is_for_all = |rule: &Rule| rule.challenge || rule.auth().is_some();
     let has_work = !matches.is_empty()
         || site.origin_budget.is_some()
-        || !site.rules.unkeyed_headers().is_empty()
+        || !site.rules.reserved_headers().is_empty()
         || site.rules.iter().any(is_for_all);
     has_work.then_some(Found { matches, variables })
+}
+
+/// The guards of the path to which a function has rewritten `request`, besides those that it has
+/// passed.
+pub(crate) fn find_guards(
+    edge: &Edge,
+    request: &ViewerRequest,
+    account: &Account,
+) -> Option<Found> {
+    let rules = &request.site().rules;
+    let is_met = |index| account.rules.as_ref().is_some_and(|it| it.has(index));
+    let state = edge.world.ledger.state();
+    let view = request_of(request, request.viewer?);
+    let mut matches = view.guards_after_function(&Lookups::of(edge, &state));
+    matches.retain(|it| !is_met(it.index) && !rules[it.index].allow);
+    let variables = request.rule_effects.as_ref().and_then(|it| it.variables.clone());
+    (!matches.is_empty()).then_some(Found { matches, variables })
 }
 
 /// Also gives the request an id, if a rule needs one.
@@ -185,7 +202,8 @@ impl Rules {
             explain::record(&request_of(request, viewer), &matches, record);
         }
         challenge::answer_solution(&edge.world, request, viewer)?;
-        let mut effects = Box::<RuleEffects>::default();
+        // A function's rewrite leads here a second time.
+        let mut effects = request.rule_effects.take().unwrap_or_default();
         effects.variables.clone_from(&variables);
         self.variables = variables;
         let rewritten = matches.iter().find_map(|it| match &it.destination {
@@ -245,7 +263,7 @@ impl Rules {
             && !self.is_known
             && !challenge::is_exempt(edge, &request_of(request, viewer));
         if !self.misses.is_empty() {
-            let limits = std::mem::take(&mut self.misses);
+            let limits = self.misses.clone();
             self.miss_limits = Some(Arc::new(MissLimits { limits, are_checked: false.into() }));
         }
         (effects.is_unknown, effects.miss_limits) = (self.is_unknown, self.miss_limits.clone());
@@ -291,6 +309,13 @@ impl Rules {
         let view = request_of(request, viewer);
         let is_enforced = rule.mode == Mode::Enforce;
         match rule.action() {
+            Some(Action::Block)
+                if !rule.when.country.is_empty() && !edge.ports.countries.are_known() =>
+            {
+                let reason = "this edge cannot tell your country: it needs http.countries_file";
+                let status = StatusCode::SERVICE_UNAVAILABLE;
+                return Err(RuleAnswer::new(status, "no-countries", reason).into());
+            }
             Some(Action::Block) => return Err(Refusal::BlockedByRule),
             Some(Action::RateLimit(_) | Action::Challenge) if self.is_fragment => {}
             Some(Action::RateLimit(limit)) => {
@@ -302,6 +327,9 @@ impl Rules {
             Some(Action::Authenticate(method)) => {
                 // No password may be asked for before the redirect to HTTPS.
                 access::scheme_and_method(request)?;
+                if rule.basic_auth.is_some() && is_enforced {
+                    access::protect_password(edge, request)?;
+                }
                 let shown = (view, request.handshake.as_deref());
                 let identity =
                     Box::pin(auth::check(edge, shown, method, rule.mode, request.allowed_io))

@@ -2,6 +2,7 @@
 
 mod actions;
 mod folder;
+mod function_guards;
 mod image_guards;
 mod page_credentials;
 
@@ -48,10 +49,12 @@ fn list(steps: &mut impl Steps) -> Stop {
     steps.pure("preflight", &[Viewer], actions::preflight)?;
     steps.pure("method", GUARDED, actions::method)?;
     steps.io("image-guards", &[Viewer, Own], actions::has_image_source, image_guards::check)?;
+    steps.pure("credentials", GUARDED, function_guards::remember)?;
     steps.pure("signature", GUARDED, actions::signature)?;
     steps.pure("fixed-response", GUARDED_AND_PAGES, actions::fixed_response)?;
     steps.pure("headers", GUARDED_AND_PAGES, actions::headers)?;
     steps.io("function", GUARDED, actions::has_function, actions::function)?;
+    steps.io("function-guards", GUARDED, function_guards::is_due, function_guards::check)?;
     steps.pure("admitted", &[ImageSource], actions::admitted)?;
     steps.pure("folder", &[Viewer, Own, Fragment, ErrorPage, FolderTarget], actions::folder)?;
     steps.pure("origin", FETCHED, actions::origin)?;
@@ -94,6 +97,7 @@ pub(crate) struct Progress {
     found: Found,
     /// The rules that the request has met, which also change its response.
     pub(crate) rules: Option<Box<Rules>>,
+    before_function: Option<Box<function_guards::BeforeFunction>>,
     pub(crate) image: Option<ImagePlan>,
     /// The image that its `/_next/image` names, if the origin answers that.
     image_source: Option<Box<Source>>,

@@ -69,4 +69,6 @@ pub use readings::{Readings, leaves_origin_path};
 pub use timing::{CacheDetail, Timing, is_told, upstream};
 pub use tls::{TlsTerms, http3_offer, is_misdirected, tls_terms, uncovered};
 pub use url::{asked, resource};
-pub use verdict::{Denied, Scheme, admit, admit_like_cloudfront, admit_to_origin, https_url};
+pub use verdict::{
+    Denied, Scheme, admit, admit_like_cloudfront, admit_to_origin, https_url, redirect_status,
+};

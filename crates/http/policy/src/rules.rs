@@ -57,6 +57,10 @@ pub trait Lookups {
     fn has_address(&self, name: &DefinitionName, address: IpAddr) -> bool;
     /// The country of `address`, if it is known.
     fn country(&self, address: IpAddr) -> Option<Country>;
+    /// Whether there is a table of countries at all.
+    fn has_countries(&self) -> bool {
+        true
+    }
     /// The redirect list `name`.
     fn redirect_list(&self, name: &DefinitionName) -> Option<&RedirectList>;
 }
@@ -178,6 +182,18 @@ impl<'a> Request<'a> {
             let Some(left_out) = matches.iter().find(respells) else { return matches };
             indexes.retain(|index| *index != left_out.index);
         }
+    }
+
+    /// The guards, limits and bypasses that it meets if a function has chosen its path.
+    pub fn guards_after_function(&self, lookups: &dyn Lookups) -> Vec<Match> {
+        let rules = &self.distribution.rules;
+        let protects = |index: &usize| {
+            let rule = &rules[*index];
+            rule.is_guard() || rule.allow || rule.bypass_cache || rule.rate_limit.is_some()
+        };
+        let asked = Readings::of(self.distribution, self.path);
+        let paths = Paths { asked: &asked, rewritten: None };
+        self.find(Vec::from_iter((0..rules.len()).filter(protects)), &paths, lookups)
     }
 
     /// How it must be authenticated, whatever other rules would do with it first.

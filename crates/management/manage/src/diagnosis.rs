@@ -254,8 +254,8 @@ impl fmt::Display for Trouble {
             Trouble::Certificate(error) => error.fmt(f),
             Trouble::NoCountries { edges, distributions } => write!(
                 f,
-                "viewers of {} have no country on {}, so a geo restriction refuses all of them \
-                 and no rule matches a country: set http.countries_file there",
+                "viewers of {} have no country on {}, so a geo restriction or a block of \
+                 countries refuses all of them: set http.countries_file there",
                 few(distributions),
                 few(edges)
             ),

@@ -75,8 +75,7 @@ async fn start(
 
     let foundation = Foundation::lay(&config).await?;
     let entrance = join::Entrance::of(&config, &foundation).await?;
-    let services =
-        Services::begin(&config, &foundation, countries.clone(), admin, doors.https_port()).await?;
+    let services = Services::begin(&config, &foundation, countries.clone(), admin, &doors).await?;
 
     // All are boxed: tokio compiles its task again for each type of future.
     let mut tasks = JoinSet::new();

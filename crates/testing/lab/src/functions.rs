@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 /// Takes a function's code for the name of a header, and answers 401 to requests without it.
 /// With the header `X-Rewrite`, it rewrites them to that path instead. With `X-Lower-Case`, it first
 /// redirects to the path in lower case. With `X-Redirect`, it always redirects to that. With `X-Blur`,
-/// it adds a parameter.
+/// it adds a parameter. From a path that begins with `/en/`, it only removes `/en`.
 pub(crate) struct RequiredHeader;
 
 impl Functions for RequiredHeader {
@@ -17,7 +17,10 @@ impl Functions for RequiredHeader {
         let uri = request["uri"].as_str().unwrap();
         let headers = &request["headers"];
         let lower = uri.to_lowercase();
-        let result = if headers.get("x-lower-case").is_some() && lower != uri {
+        let result = if let Some(path) = uri.strip_prefix("/en/") {
+            request["uri"] = format!("/{path}").into();
+            json!({ "request": request })
+        } else if headers.get("x-lower-case").is_some() && lower != uri {
             let headers = json!({ "location": { "value": lower } });
             json!({ "response": { "statusCode": 301, "headers": headers } })
         } else if let Some(location) = headers.get("x-redirect") {

@@ -63,9 +63,19 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
     };
     let ports = edge::Ports {
         countries: Arc::new(Atlas),
+        certificates: Some(Arc::new(SecureHosts)),
         site_keys: Arc::new(Stamps),
         authenticator: Some(Arc::new(GoodCredentials)),
         functions: Some(Arc::new(RequiredHeader)),
     };
     Edge::new(Arc::new(world), ports, WEBSOCKETS_MAX)
+}
+
+/// Certificates for the hosts that begin with `secure.`.
+struct SecureHosts;
+
+impl ports::ViewerCertificates for SecureHosts {
+    fn cover(&self, host: &str) -> bool {
+        host.starts_with("secure.")
+    }
 }

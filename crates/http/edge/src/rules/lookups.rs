@@ -28,6 +28,10 @@ impl policy::rules::Lookups for Lookups<'_> {
         self.edge.ports.countries.of(address)
     }
 
+    fn has_countries(&self) -> bool {
+        self.edge.ports.countries.are_known()
+    }
+
     fn redirect_list(&self, name: &DefinitionName) -> Option<&RedirectList> {
         self.state.redirect_list(name.as_str())
     }

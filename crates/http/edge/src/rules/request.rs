@@ -13,14 +13,22 @@ use crate::request::ViewerRequest;
 
 /// Removes credentials and the pass, and sets the headers of rules, for the function to see.
 pub(crate) fn change_headers(request: &mut ViewerRequest) {
+    if request.rule_effects.is_some() {
+        headers::remove_forged(&request.resolved.distribution, &mut request.headers);
+        challenge::remove_pass(&mut request.headers);
+        apply_to_headers(request, 0);
+    }
+}
+
+/// What the applied rules do to the headers, without the first `skipped` of them.
+pub(crate) fn apply_to_headers(request: &mut ViewerRequest, skipped: usize) {
     let ViewerRequest { rule_effects: Some(effects), resolved, headers, method, .. } = request
     else {
         return;
     };
     let is_read = [Method::GET, Method::HEAD].contains(method);
-    headers::remove_forged(&resolved.distribution, headers);
-    challenge::remove_pass(headers);
-    for rule in effects.applied.iter().map(|index| &resolved.distribution.rules[*index]) {
+    for rule in effects.applied[skipped..].iter().map(|index| &resolved.distribution.rules[*index])
+    {
         if let Some(name) = rule.jwt.as_ref().and_then(|jwt| jwt.header.as_ref()) {
             headers.remove(name.as_header());
         }

@@ -20,7 +20,7 @@ use serve::{Consistency, Response, trace, viewer};
 use super::{Context, Flow, folder, image_guards};
 use crate::decision::{Decision, ImageLookup, Lookup, PassReason};
 use crate::refusal::Refusal;
-use crate::request::{Io, Kind};
+use crate::request::{Io, Kind, ViewerRequest};
 use crate::rules::Rules;
 use crate::snapshot::Snapshot;
 use crate::{
@@ -185,9 +185,13 @@ pub(super) fn headers(cx: &mut Context<'_>) -> Flow {
 }
 
 pub(super) fn has_function(cx: &mut Context<'_>) -> bool {
-    let has_function = cx.request.behavior().request_function().is_some()
-        || cx.request.others().any(|(_, other)| other.request_function().is_some());
-    has_function && allows(cx, Io::Function)
+    names_function(cx.request) && allows(cx, Io::Function)
+}
+
+#[inline]
+pub(super) fn names_function(request: &ViewerRequest) -> bool {
+    request.behavior().request_function().is_some()
+        || request.others().any(|(_, other)| other.request_function().is_some())
 }
 
 pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
@@ -405,7 +409,7 @@ fn allows(cx: &mut Context<'_>, io: Io) -> bool {
     is_allowed
 }
 
-fn check(result: Result<(), Refusal>) -> Flow {
+pub(super) fn check(result: Result<(), Refusal>) -> Flow {
     result.map_or_else(refuse, |()| NEXT)
 }
 

@@ -23,6 +23,8 @@ use super::servers::Server;
 const FILES: [&str; 4] =
     ["/staff/plan.html", "/staff/index.html", "/staff/plan.png", "/staff/404.html"];
 const TEMPLATE: &str = r#"<esi:include src="/staff/plan.html" onerror="continue"/>"#;
+/// The lab has a certificate for it.
+const SECURE_HOST: &str = "secure.example";
 const MARK: &str = "secret-";
 const STRANGER: [u8; 4] = [203, 0, 113, 1];
 const HOLDER: [u8; 4] = [198, 51, 100, 1];
@@ -118,6 +120,7 @@ fn holds(refusal: &Keyed<Refusal>, guards: Guards) -> bool {
     match guards {
         Guards::All => true,
         Guards::Reading => credential != ReadOnly,
+        Guards::Rewritten => credential != ReadOnly && refusal.key != "functions",
         Guards::Fragment => ![ReadOnly, Pass, Quota].contains(&credential),
         Guards::Credentials => {
             [Password, Token, Certificate, Signature].contains(&credential)
@@ -143,6 +146,16 @@ fn check(origin: &Arc<Origin>, refusal: &Keyed<Refusal>, urls: &Keyed<OtherUrls>
         }
         let got = body(&lab, stranger(credential, url));
         assert!(!got.contains(MARK), "a stranger gets {url}: {case}");
+        if credential == Credential::Password && url.starts_with('/') {
+            let plain = lab.ask("e1", get(url).at_host(SECURE_HOST));
+            assert_eq!(plain.header("www-authenticate"), "", "over plain HTTP, {url}: {case}");
+            assert!(!plain.body().contains(MARK), "a stranger gets {url} at {SECURE_HOST}: {case}");
+        }
+    }
+    if !matches!(origin.files, Files::Folder(_)) && restricts_viewers(&lab) {
+        add_first_site(&lab);
+        let got = body(&lab, get(file).at_host("192.0.2.1"));
+        assert!(!got.contains(MARK), "a stranger gets {file} from the first site: {case}");
     }
     origin.change();
     lab.purge_as_operator(file);
@@ -151,6 +164,20 @@ fn check(origin: &Arc<Origin>, refusal: &Keyed<Refusal>, urls: &Keyed<OtherUrls>
         let got = body(&lab, request);
         assert!(got.contains(&origin.content()), "{url} is {got:?} after the purge: {case}");
     }
+}
+
+fn restricts_viewers(lab: &Lab) -> bool {
+    lab.world("e1").ledger.state().distributions().any(|site| site.restricts_viewers())
+}
+
+/// Adds what `shoal serve` makes for the same origin.
+fn add_first_site(lab: &Lab) {
+    let shop = lab.world("e1").ledger.state().distributions().next().unwrap().clone();
+    let mut first = model::Distribution::of_origin("site".parse().unwrap(), "http://a").unwrap();
+    let id = first.origins[0].id.clone();
+    first.origins[0] = model::Origin { id, ..shop.origins[0].clone() };
+    lab.log(control::Command::PutDistribution(first));
+    lab.catch_up_all();
 }
 
 fn body(lab: &Lab, request: Ask) -> String {
@@ -233,6 +260,7 @@ fn lab(origin: &Arc<Origin>, refusal: Option<&Keyed<Refusal>>, urls: &Keyed<Othe
             Table::Origin => merge(&mut site["origins"][0], keys),
             Table::Rule => site["rules"].as_array_mut().unwrap().push(keys),
         }
+        site["aliases"].as_array_mut().unwrap().push(SECURE_HOST.into());
         if let Some(refusal) = refusal {
             add_refusal(&mut site, refusal, urls.fixture.file);
         }

@@ -122,6 +122,7 @@ impl Features {
         }
         if self.resizes_images {
             shop.images = serde_json::from_value(json!({ "paths": ["/*"] })).unwrap();
+            shop.nextjs_images = Some(true);
         }
         if let Some((key, value)) = self.protection.clone() {
             let pay =

@@ -68,3 +68,15 @@ fn redirect_escapes_them() {
     let location = lab.get("e1", "/${host}?a").header("location");
     assert_eq!(location, "http://www.shop.example/ZZ/${host}?from=192.0.2.1&a");
 }
+
+#[test]
+fn viewer_cannot_send_what_a_rule_sets_for_others_except_a_standard_header() {
+    let set = json!({ "X-Who": "staff", "Accept-Language": "de" });
+    let rules =
+        json!([{ "when": { "address": "198.51.100.1" }, "request_headers": { "set": set } }]);
+    let lab = site(rules, json!({}), "");
+    lab.ask("e1", Ask::get("/a").with("x-who:staff|x_who:staff|accept-language:en")).body();
+    let got = &lab.origin.seen()[0].headers;
+    assert!(!got.contains_key("x-who") && !got.contains_key("x_who"), "{got:?}");
+    assert_eq!(got["accept-language"], "en");
+}

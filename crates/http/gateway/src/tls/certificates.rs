@@ -47,6 +47,12 @@ impl Certificates {
     }
 }
 
+impl ports::ViewerCertificates for Certificates {
+    fn cover(&self, host: &str) -> bool {
+        Certificates::cover(self, host)
+    }
+}
+
 impl ResolvesServerCert for Certificates {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let schemes = hello.signature_schemes();

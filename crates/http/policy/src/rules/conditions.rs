@@ -280,7 +280,11 @@ impl Check<'_> {
     fn finds_viewer(&self, when: &Conditions, wanted: bool) -> bool {
         let (address, lookups) = (self.request.viewer.address(), self.lookups);
         let in_set = |name| lookups.has_address(name, address);
-        let in_country = || lookups.country(address).is_some_and(|it| when.country.contains(&it));
+        let in_country = || match lookups.has_countries() {
+            true => lookups.country(address).is_some_and(|it| when.country.contains(&it)),
+            // The viewer may be in any country, so a guard closes.
+            false => self.reading == Reading::Any && (self.rule.is_guard() || self.rule.allow),
+        };
         let is_crawler = |is| (self.request.is_verified_crawler(lookups) == is) == wanted;
         !when.address.is_empty() && when.address.iter().any(|it| it.holds(address)) == wanted
             || !when.address_set.is_empty() && when.address_set.iter().any(in_set) == wanted

@@ -119,14 +119,14 @@ pub(crate) fn is_unkeyed(distribution: &Distribution, name: &HeaderName) -> bool
     distribution.rules.unkeyed_headers().iter().any(|own| own.as_header() == name)
 }
 
-/// Removes what a viewer has sent under the name of an identity header or an unkeyed header. The
-/// origin trusts an identity header whatever the mode of its rule is. To a CGI program, `X_User` is
-/// `X-User` too.
+/// Removes what a viewer has sent under the name of an identity header, or of one that a rule sets.
+/// The origin trusts an identity header whatever the mode of its rule is. To a CGI program, `X_User`
+/// is `X-User` too.
 pub fn remove_forged(distribution: &Distribution, headers: &mut HeaderMap) {
     let unified = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
     let methods = distribution.rules.iter().filter_map(|rule| rule.auth());
     let identity = methods.flat_map(|auth| auth.identity_headers());
-    for own in identity.chain(distribution.rules.unkeyed_headers()) {
+    for own in identity.chain(distribution.rules.reserved_headers()) {
         let is_alike = |name: &&HeaderName| {
             name.as_str().bytes().map(unified).eq(own.as_str().bytes().map(unified))
         };

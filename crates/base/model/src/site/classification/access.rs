@@ -93,6 +93,8 @@ pub enum Guards {
     Reading,
     /// The same without rate limits and challenges, which count only the page.
     Fragment,
+    /// All that are about reading it, except the function of its own behavior.
+    Rewritten,
     /// Authentication and signatures. The site names the page for viewers whom others refuse.
     Credentials,
 }

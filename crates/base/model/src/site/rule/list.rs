@@ -22,6 +22,7 @@ pub struct RuleList {
     filters: Vec<Bits>,
     variables: Vec<Variable>,
     unkeyed_headers: Vec<FieldName>,
+    reserved_headers: Vec<FieldName>,
     token_parameters: Vec<String>,
 }
 
@@ -64,6 +65,12 @@ impl RuleList {
         &self.unkeyed_headers
     }
 
+    /// The request headers that only rules may set.
+    #[inline]
+    pub fn reserved_headers(&self) -> &[FieldName] {
+        &self.reserved_headers
+    }
+
     /// The query parameters in which any rule looks for a token.
     #[inline]
     pub fn token_parameters(&self) -> &[String] {
@@ -79,12 +86,24 @@ impl RuleList {
         self.variables = Variable::ALL.into_iter().filter(is_used).collect();
         let enforced = self.rules.iter().filter(|rule| rule.mode == Mode::Enforce);
         let set = enforced.flat_map(|rule| &rule.request_headers).flat_map(|changes| &changes.set);
-        let unkeyed = set.filter(|(_, it)| !Variable::all_in(it.as_str()).all(Variable::is_keyed));
+        let unkeyed =
+            set.clone().filter(|(_, it)| !Variable::all_in(it.as_str()).all(Variable::is_keyed));
         self.unkeyed_headers = unkeyed.map(|(name, _)| name.clone()).collect();
+        let is_reserved =
+            |name: &&FieldName| !is_standard(name) || self.unkeyed_headers.contains(name);
+        self.reserved_headers = set.map(|(name, _)| name).filter(is_reserved).cloned().collect();
         let tokens = self.rules.iter().filter_map(|rule| rule.jwt.as_ref());
         self.token_parameters = tokens.filter_map(|jwt| jwt.query.clone()).collect();
         result
     }
+}
+
+/// Whether clients send this header by themselves, so that no origin takes it for the edge's word.
+fn is_standard(name: &FieldName) -> bool {
+    let name = name.as_str();
+    ["accept", "content-", "if-", "sec-"].iter().any(|start| name.starts_with(start))
+        || matches!(name, "authorization" | "cache-control" | "cookie" | "origin" | "pragma")
+        || matches!(name, "range" | "referer" | "save-data" | "user-agent" | "x-requested-with")
 }
 
 impl Bits {

@@ -123,6 +123,13 @@ const fn nextjs_url(keys: &'static str) -> OtherUrls {
     OtherUrls { keys, file: IMAGE, urls, guards: Guards::Reading }
 }
 
+/// The function removes `/en`.
+pub(super) const FUNCTION_REWRITE: &[OtherUrls] = &[OtherUrls {
+    keys: r#"{ "functions": { "viewer_request": "own" } }"#,
+    file: PAGE,
+    urls: &["/en$file"],
+    guards: Guards::Rewritten,
+}];
 pub(super) const IGNORED_QUERY: &[OtherUrls] = &[OtherUrls {
     keys: r#"{ "cache_policy": { "query_strings": "none" } }"#,
     file: PAGE,

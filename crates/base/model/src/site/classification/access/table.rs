@@ -95,7 +95,7 @@ classify! {
     trusted_key_groups:      SIGNATURE,      NONE,          Since(2);
     field_level_encryption:  ENCRYPTION,     NONE,          Since(2);
     real_time_log_config:    NO,             NONE,          Since(2);
-    functions:               FUNCTION,       NONE,          Since(2);
+    functions:               FUNCTION,       FUNCTION_REWRITE, Since(2);
     bypass:                  NO,             NONE,          Since(4);
     fallback_page:           NO,             FALLBACK_PAGE, Since(4);
     esi:                     NO,             FRAGMENT,      Since(4);

@@ -1,0 +1,102 @@
+//! The guards of the path to which a function has rewritten a request, as after a rule's rewrite.
+//! They see the credentials that the viewer has sent, which earlier steps may have removed.
+
+use std::mem;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use model::{CacheBehavior, Origin, RequestHeaders};
+use policy::{OtherBehavior, Relation};
+use ports::resolved::Resolved;
+
+use super::{Context, Flow, actions};
+use crate::request::ViewerRequest;
+use crate::rules::{self, Rules};
+
+/// A request as it was before its credentials were removed.
+pub(super) struct BeforeFunction {
+    headers: RequestHeaders,
+    resolved: Resolved,
+}
+
+pub(super) fn remember(cx: &mut Context<'_>) -> Flow {
+    let ViewerRequest { headers, resolved, .. } = &*cx.request;
+    let site = &resolved.distribution;
+    if actions::names_function(cx.request) && (site.has_rules() || !site.cache_behaviors.is_empty())
+    {
+        let before = BeforeFunction { headers: headers.clone(), resolved: resolved.clone() };
+        cx.progress.before_function = Some(Box::new(before));
+    }
+    Flow::Continue(())
+}
+
+/// Whether the request is now for another file that the site serves under its own path too.
+pub(super) fn is_due(cx: &mut Context<'_>) -> bool {
+    let Some(before) = &cx.progress.before_function else { return false };
+    let Resolved { distribution: site, requested_url, .. } = &cx.request.resolved;
+    if requested_url.path.without_query() == before.resolved.requested_url.path.without_query() {
+        return false;
+    }
+    let servers = |behavior| site.origins_of(behavior).flat_map(Origin::servers);
+    let own = site.behavior_at(policy::place(site, &requested_url.path));
+    site.rules.iter().any(|rule| rule.origin.is_some())
+        || servers(own).any(|it| servers(cx.request.behavior()).any(|other| other == it))
+}
+
+/// Needs the I/O of the rules.
+pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
+    let check = async move {
+        let Some(before) = cx.progress.before_function.take() else { return Flow::Continue(()) };
+        let applied = cx.request.rule_effects.as_ref().map_or(0, |it| it.applied.len());
+        let changed = mem::replace(&mut cx.request.headers, before.headers);
+        let verdict = admit(cx, &before.resolved).await;
+        let sent = mem::replace(&mut cx.request.headers, changed);
+        verdict?;
+        if sent.metadata.is_admitted {
+            policy::access::hide_cookies(&mut cx.request.headers);
+            cx.request.headers.metadata.is_admitted = true;
+        }
+        rules::apply_to_headers(cx.request, applied);
+        if let Some(snapshot) = &mut cx.progress.snapshot {
+            snapshot.is_authenticated |=
+                cx.request.rule_effects.as_ref().is_some_and(|it| it.is_authenticated);
+        }
+        Flow::Continue(())
+    };
+    check.boxed()
+}
+
+async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
+    // In CloudFront, only the behavior of the viewer's path counts.
+    let has_behaviors = !cx.request.site().cloudfront_statuses;
+    if has_behaviors {
+        add_behaviors(cx.request);
+    }
+    if let Some(found) = rules::find_guards(cx.edge, cx.request, cx.account) {
+        let rules = cx.progress.rules.get_or_insert_with(|| Box::new(Rules::of(cx.request)));
+        actions::check(rules.apply(cx.edge, cx.request, found, cx.account).await)?;
+    }
+    if !has_behaviors {
+        return Flow::Continue(());
+    }
+    actions::method(cx)?;
+    let checked = before.guards();
+    let is_new = |guard: &&CacheBehavior| {
+        checked.iter().all(|it| it.trusted_key_groups != guard.trusted_key_groups)
+    };
+    if cx.request.resolved.guards().iter().any(is_new) {
+        actions::signature(cx)?;
+    }
+    actions::fixed_response(cx)
+}
+
+/// Adds those of the new path. The default behavior may not be meant for rewritten paths at all.
+fn add_behaviors(request: &mut ViewerRequest) {
+    let Resolved { distribution: site, requested_url, .. } = &request.resolved;
+    let place = policy::place(site, &requested_url.path);
+    let mut found = policy::other_behaviors(site, &requested_url.path, place);
+    let path = requested_url.path.with_query(None);
+    found.push(OtherBehavior { place, path, relation: Relation::Spelling });
+    found.retain(|it| it.place.is_some() && it.place != request.resolved.place());
+    request.other_behaviors.extend(found);
+}
