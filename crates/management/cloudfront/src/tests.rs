@@ -119,6 +119,26 @@ fn import_lists_what_it_leaves_out_and_keeps_references_to_missing_key_groups() 
     assert_eq!(site.default_cache_behavior.trusted_key_groups[0].as_str(), format!("cf-{group}"));
     let [waf, groups] = &imported.left_out[..] else { panic!("{:?}", imported.left_out) };
     assert!(waf.contains("WebACLId") && groups.contains("TrustedKeyGroups"), "{waf} {groups}");
+    assert_eq!(Vec::from_iter(site.guards())[0], r#"block for {"path":["/*"]}"#);
+}
+
+#[test]
+fn import_blocks_the_paths_whose_guard_it_leaves_out() {
+    let lambda = json!({ "EventType": "viewer-request", "LambdaFunctionARN": "arn:aws:lambda:a" });
+    for (key, value) in [
+        ("TrustedSigners", json!({ "Enabled": true, "Items": ["self"] })),
+        ("LambdaFunctionAssociations", json!({ "Items": [lambda] })),
+    ] {
+        let mut config = distribution(json!({ "CachePolicyId": OPTIMIZED }));
+        let mut paid = config["DefaultCacheBehavior"].clone();
+        paid["PathPattern"] = "paid/*".into();
+        paid[key] = value;
+        config["CacheBehaviors"] = json!({ "Items": [paid] });
+        let imported = import(&[("a.json".into(), config)], None).unwrap();
+        let guards = imported.documents[0].as_distribution().unwrap().guards();
+        assert!(guards.contains(r#"block for {"path":["/paid/*"]}"#), "{key}: {guards:?}");
+        assert!(imported.left_out[0].contains("remove the rule not-carried-over"), "{key}");
+    }
 }
 
 #[test]

@@ -20,6 +20,9 @@ use serde_json::Value;
 use crate::error::{Error, Result};
 use crate::id;
 
+/// The name of the rule that stands in for the guards that an import leaves out.
+const BLOCK_RULE: &str = "not-carried-over";
+
 /// What a translation reads besides its configuration, and what it finds.
 pub(crate) struct Context<'a> {
     /// The resource that is written.
@@ -29,6 +32,8 @@ pub(crate) struct Context<'a> {
     pub(crate) warnings: Vec<String>,
     /// Settings that are left out. The API refuses them, and an import lists them.
     pub(crate) unsupported: Vec<Error>,
+    /// The path patterns whose guard is among them.
+    pub(crate) unguarded: Vec<String>,
     /// See [`model::resource::Record::uses`].
     pub(crate) uses: Vec<Key>,
 }
@@ -43,7 +48,14 @@ pub(crate) enum Scope<'a> {
 
 impl<'a> Context<'a> {
     pub(crate) fn new(key: &'a Key, scope: Scope<'a>) -> Context<'a> {
-        Context { key, scope, warnings: Vec::new(), unsupported: Vec::new(), uses: Vec::new() }
+        Context {
+            key,
+            scope,
+            warnings: Vec::new(),
+            unsupported: Vec::new(),
+            unguarded: Vec::new(),
+            uses: Vec::new(),
+        }
     }
 
     /// The document with these `keys`, checked as every write is.
@@ -81,6 +93,18 @@ impl<'a> Context<'a> {
                 );
                 name
             })),
+        }
+    }
+
+    /// Refuses a guard of the paths in `pattern`. An import blocks them instead.
+    fn refuse_guard(&mut self, code: &'static str, at: &str, pattern: &str, message: &str) {
+        self.unguarded.push(pattern.to_owned());
+        match self.scope {
+            Scope::Mesh(_) => self.refuse(code, at, message),
+            Scope::Import(_) => {
+                let next = format!("Then remove the rule {BLOCK_RULE}, which blocks {pattern}");
+                self.refuse(code, at, format!("{message}. {next}"));
+            }
         }
     }
 

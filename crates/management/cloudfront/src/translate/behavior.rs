@@ -64,14 +64,20 @@ pub(crate) fn managed_tables(
 }
 
 fn refuse_unsupported(at: &str, given: &CacheBehavior, cx: &mut Context<'_>) {
+    let pattern = given.path_pattern.as_deref().unwrap_or("*");
     if given.trusted_signers.enabled || !given.trusted_signers.items.is_empty() {
         let message = "Shoal has no AWS accounts: use TrustedKeyGroups";
-        cx.refuse("TrustedSignerDoesNotExist", &format!("{at}.TrustedSigners"), message);
+        cx.refuse_guard(
+            "TrustedSignerDoesNotExist",
+            &format!("{at}.TrustedSigners"),
+            pattern,
+            message,
+        );
     }
     if !given.lambda_function_associations.is_empty() {
         let at = format!("{at}.LambdaFunctionAssociations");
         let message = "Shoal has no Lambda@Edge: use FunctionAssociations, or rules in a site file";
-        cx.refuse("InvalidLambdaFunctionAssociation", &at, message);
+        cx.refuse_guard("InvalidLambdaFunctionAssociation", &at, pattern, message);
     }
     if given.smooth_streaming {
         cx.refuse("InvalidArgument", &format!("{at}.SmoothStreaming"), "Shoal does not have it");

@@ -42,6 +42,13 @@ pub(crate) fn distribution(config: &DistributionConfig, cx: &mut Context<'_>) ->
         "logging": logging(config, cx),
         "price_class": config.price_class,
     });
+    if !cx.unguarded.is_empty() {
+        // Rules have no wildcard for one character.
+        let path = |it: &String| format!("/{}", it.trim_start_matches('/').replace('?', "*"));
+        let paths = model::sort::distinct(cx.unguarded.iter().map(path));
+        keys["rules"] =
+            json!([{ "name": super::BLOCK_RULE, "when": { "path": paths }, "block": true }]);
+    }
     if cx.known().is_none() {
         let defaults = json!({
             "ignore_cookies": [],
@@ -77,7 +84,8 @@ fn aliases(config: &DistributionConfig, cx: &Context<'_>) -> Result<Vec<String>>
 
 fn refuse_unsupported(config: &DistributionConfig, cx: &mut Context<'_>) {
     if !config.web_acl_id.is_empty() {
-        cx.refuse("InvalidWebACLId", "WebACLId", "Shoal has no AWS WAF: use rules in a site file");
+        let message = "Shoal has no AWS WAF: use rules in a site file";
+        cx.refuse_guard("InvalidWebACLId", "WebACLId", "*", message);
     }
     let has_tenants = config.connection_mode.as_ref().is_some_and(|mode| mode != "direct");
     for (at, is_set) in [
