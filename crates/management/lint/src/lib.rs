@@ -14,6 +14,7 @@ mod response_headers;
 mod origins;
 mod site;
 mod site_rules;
+mod guards;
 mod rewrites;
 mod placeholders;
 mod texts;
@@ -70,6 +71,16 @@ pub fn inspect(stored: &Distribution) -> Vec<Warning> {
         warnings.add(key, problem);
     }
     rules(&site, &mut warnings);
+    warnings.0
+}
+
+/// The guards of a stored distribution that do not work. This costs far less than [`inspect`].
+pub fn exposures(stored: &Distribution) -> Vec<Warning> {
+    let mut warnings = Warnings::default();
+    precedence::check(stored, &mut warnings);
+    guards::check(stored, &mut warnings);
+    rewrites::check(stored, &mut warnings);
+    warnings.0.retain(|warning| warning.is_exposure);
     warnings.0
 }
 
@@ -166,6 +177,7 @@ fn rules(site: &Distribution, warnings: &mut Warnings) {
     site::check(site, warnings);
     origins::check(site, warnings);
     site_rules::check(site, warnings);
+    guards::check(site, warnings);
     rewrites::check(site, warnings);
     placeholders::check(site, warnings);
     texts::check(site, warnings);

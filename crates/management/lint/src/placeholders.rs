@@ -37,9 +37,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             }
         }
         let mut paths = rule.when.and_negated().flat_map(|when| &when.path);
-        if let Some(name) =
-            paths.find_map(|path| named_segment(&format!("{path:?}")).map(str::to_owned))
-        {
+        if let Some(name) = paths.find_map(|path| named_segment(path.canonical())) {
             warnings.add(
                 format!("rules[{at}].when"),
                 format!("{name} matches only that text: write *"),
@@ -56,11 +54,14 @@ fn in_target(target: &Target) -> Option<String> {
     found.map(message).or_else(|| in_text(text))
 }
 
-/// The first segment such as `:id`.
-fn named_segment(path: &str) -> Option<&str> {
+/// The first segment such as `:id`, or `{id}` in canonical form.
+pub(crate) fn named_segment(path: &str) -> Option<&str> {
     let is_name =
         |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(is_in_name);
-    path.split(['/', '?']).find(|segment| segment.strip_prefix(':').is_some_and(is_name))
+    path.split(['/', '?']).find(|segment| {
+        let in_braces = || segment.strip_prefix("%7B")?.strip_suffix("%7D");
+        segment.strip_prefix(':').or_else(in_braces).is_some_and(is_name)
+    })
 }
 
 /// About the first `$name`, `${name}` or `{name}` that is no variable.

@@ -26,7 +26,10 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
                 "paths that match both \"{given}\" and the earlier \"{open}\" need no signature: \
                  list it before \"{open}\""
             );
-            warnings.add(key, message);
+            match site.cloudfront_statuses {
+                true => warnings.add(key, message),
+                false => warnings.add_exposure(key, message),
+            }
         }
     }
     default_behavior(site, warnings);

@@ -1,11 +1,11 @@
-//! What becomes of each key of a behavior when a rule or a function rewrites the viewer's path.
+//! What becomes of each key of a behavior when a rule rewrites the viewer's path.
 
 use std::collections::BTreeSet;
 
 use model::rule::{Mode, Target};
 use model::{CacheBehavior, Distribution, ResponseHeadersPolicy, Rule};
 
-use crate::{Warnings, pattern};
+use crate::{Warning, Warnings, pattern};
 
 pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     let enforced = || site.rules.iter().enumerate().filter(|(_, it)| it.mode == Mode::Enforce);
@@ -17,19 +17,15 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
                 let rewritten = rewritten_paths(matched, paths(viewers), target);
                 let new = site.behaviors().filter(|it| may_select(site, &rewritten, it.1));
                 let keys = new.flat_map(|(_, new)| affected_keys(viewers, new));
-                messages.extend(keys.map(|(key, message)| format!("{name}.{key} {message}")));
+                let is_blocked = enforced().take_while(|it| it.0 < at).any(|(_, it)| it.block);
+                messages.extend(keys.map(|(key, message)| {
+                    (format!("{name}.{key} {message}"), key == "fixed_response" && !is_blocked)
+                }));
             }
         }
-        for message in messages {
-            warnings.add(format!("rules[{at}].rewrite"), message);
+        for (message, is_exposure) in messages {
+            warnings.0.push(Warning { key: format!("rules[{at}].rewrite"), message, is_exposure });
         }
-    }
-    let Some((guard, _)) = enforced().find(|(_, rule)| guards_paths(rule)) else { return };
-    for (name, _) in site.behaviors().filter(|(_, it)| it.request_function().is_some()) {
-        let message = format!(
-            "if it changes the URL, rules[{guard}] does not check the new path: rewrite with a rule"
-        );
-        warnings.add(format!("{name}.functions.viewer_request"), message);
     }
 }
 
@@ -130,13 +126,6 @@ fn may_select(site: &Distribution, matched: &str, behavior: &CacheBehavior) -> b
         && !earlier.any(|it| pattern::covers(paths(it), matched))
 }
 
-fn guards_paths(rule: &Rule) -> bool {
-    let refuses = rule.block || rule.challenge || rule.auth().is_some();
-    let mut conditions = [&rule.when].into_iter().chain(rule.when.not.as_deref());
-    (refuses || rule.allow || rule.respond.as_ref().is_some_and(|it| it.status >= 400))
-        && conditions.any(|when| !when.path.is_empty() || !when.path_regex.is_empty())
-}
-
 fn paths(behavior: &CacheBehavior) -> &str {
     behavior.path_pattern.as_ref().map_or("*", |it| it.as_str())
 }
@@ -154,8 +143,7 @@ mod tests {
             (strip, "fixed_response.response_code = 403", format!("{rewrite}fixed_response")),
             (strip, "viewer_protocol_policy = 'https-only'", String::new()),
             ("when.path = '/blog/*', rewrite = '/$1'", gate, String::new()),
-            ("when.path = '/admin/*', block = true", gate, "cache_behaviors[0].functions".into()),
-            ("when.method = 'PUT', block = true", gate, String::new()),
+            ("when.path = '/admin/*', block = true", gate, String::new()),
         ] {
             let text = format!(
                 "name = 'a'\naliases = ['a.example']\norigin = 'a'\nrules = [{{ {rule} }}]\n\

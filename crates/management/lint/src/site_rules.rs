@@ -37,17 +37,6 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         check_hosts(site, at, warnings);
         check_user_agents(rule, at, warnings);
         check_target(rule, at, warnings);
-        let mut later = site.rules[at + 1..].iter();
-        let exempts = later.any(|it| it.block || it.challenge || it.rate_limit.is_some());
-        if rule.allow && !exempts && site.origin_budget.is_none() {
-            let message = "has no effect: it only exempts from the blocks, rate limits and \
-                challenges of later rules. To refuse everybody else, add a rule with block = true";
-            warnings.add(format!("rules[{at}].allow"), message);
-        }
-    }
-    if site.client_roots.is_some() && site.rules.iter().all(|it| it.client_certificate.is_none()) {
-        let message = "no certificate is required: add a rule with client_certificate = {}";
-        warnings.add("client_roots", message);
     }
     let has_challenge = site.has_challenge() || site.rules.iter().any(|rule| rule.challenge);
     if site.challenge.is_some() && !has_challenge {

@@ -89,6 +89,7 @@ impl Session {
             self.lost_quorum().into_iter().chain(self.lost_leases()).chain(self.log_faults());
         setup.causes = of_log.chain(key_errors).chain(overloads).collect();
         setup.warnings = fallbacks.into_iter().chain(detours).chain(dns).chain(reported).collect();
+        setup.warnings.extend(state.distributions().filter_map(|site| open_guard(site)));
         let mut diagnosis = diagnose(&nodes, &setup, now);
         if self.is_scoped() {
             let own = self.state();
@@ -246,4 +247,12 @@ fn rollbacks(state: &State) -> Vec<Rollback> {
         })
     });
     failed.collect()
+}
+
+/// A guard that does not work, in a site that an earlier release has accepted.
+fn open_guard(site: &model::Distribution) -> Option<Trouble> {
+    let name = &site.name;
+    let exposure = lint::exposures(site).into_iter().next()?;
+    let what = format!("a guard of {name} does not work: {exposure}");
+    Some(Trouble::new(format!("guard/{name}"), what).of_site(name.as_str()))
 }

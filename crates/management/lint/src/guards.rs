@@ -1,0 +1,58 @@
+//! Guards that cannot work, and so leave open what they are meant to close.
+
+use model::Distribution;
+use model::rule::Mode;
+
+use crate::placeholders::named_segment;
+use crate::{Warnings, invisible_character};
+
+pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
+    for (at, rule) in site.rules.iter().enumerate().filter(|(_, it)| it.mode == Mode::Enforce) {
+        let exempts = site.rules[at + 1..]
+            .iter()
+            .any(|it| it.block || it.challenge || it.rate_limit.is_some());
+        if rule.allow && !exempts && site.origin_budget.is_none() {
+            let message = "refuses nobody: it only exempts from the blocks, rate limits and \
+                challenges of later rules. To refuse everybody else, add a rule with block = true";
+            warnings.add_exposure(format!("rules[{at}].allow"), message.to_owned());
+        }
+        let protects = rule.is_guard() || rule.bypass_cache;
+        for path in rule.when.path.iter().map(|it| it.canonical()).filter(|_| protects) {
+            let placeholder = named_segment(path).map(|name| {
+                format!("{name} matches only that text, so the rule protects nothing: write *")
+            });
+            if let Some(message) = placeholder.or_else(|| invisible_character(path)) {
+                warnings.add_exposure(format!("rules[{at}].when.path"), message);
+            }
+        }
+    }
+    if site.client_roots.is_some() && site.rules.iter().all(|it| it.client_certificate.is_none()) {
+        let message = "no certificate is required: add a rule with client_certificate = {}";
+        warnings.add_exposure("client_roots".to_owned(), message.to_owned());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn guard_that_cannot_work_is_refused_but_a_stored_one_is_only_named() {
+        let block = |path| format!("[[rules]]\nwhen.path = '{path}'\nblock = true");
+        let allow = "[[rules]]\nwhen.address = '192.0.2.0/24'\nallow = true";
+        for (keys, expected) in [
+            (block("/users/:id/admin"), Some("rules[0].when.path")),
+            (block("/users/:id"), Some("rules[0].when.path")),
+            (block("/users/{id}/admin"), Some("rules[0].when.path")),
+            (block("/admin\u{200b}/*"), Some("rules[0].when.path")),
+            (block("/wiki/Special:Users"), None),
+            (allow.to_owned(), Some("rules[0].allow")),
+            (format!("{allow}\n[[rules]]\nblock = true"), None),
+            ("client_roots = '-----BEGIN CERTIFICATE-----'".to_owned(), Some("client_roots")),
+        ] {
+            let text = format!("name = 'a'\norigin = 'a'\n{keys}");
+            let mut site = toml::from_str(&text).unwrap();
+            let named = crate::exposures(&site).first().map(|it| it.key.clone());
+            assert_eq!(named.as_deref(), expected, "{keys}");
+            assert_eq!(crate::prepare(&mut site).is_err(), expected.is_some(), "{keys}");
+        }
+    }
+}
