@@ -64,8 +64,7 @@ impl Session {
         RollbackRequest { to, purge, if_version }: RollbackRequest,
         query: ChangeQuery,
     ) -> Result<Rollback, Error> {
-        let is_whole = matches!(key.kind(), Kind::Function | Kind::OriginAccessControl);
-        if !key.kind().is_declarative() && !is_whole {
+        if !has_whole_history(key.kind()) {
             return Err(Error::Invalid(format!(
                 "the {key} cannot be rolled back, since the history has no private keys, tokens or \
                  values of stores: write it again, or restore a backup"
@@ -116,6 +115,11 @@ impl Versions {
             Error::NoSuchVersion(format!("the history of the {key} has no version before {number}"))
         })
     }
+}
+
+/// Whether a version has all that it takes to write the resource again.
+fn has_whole_history(kind: Kind) -> bool {
+    kind.is_declarative() || matches!(kind, Kind::Function | Kind::OriginAccessControl)
 }
 
 /// The change that makes `target` the current version, unless the resource changes meanwhile.

@@ -1,12 +1,13 @@
 //! Undoes the last change of the configuration as a whole: the audit trail says what it has written
-//! and deleted, and the history has what was there before.
+//! and deleted, and the history has what was there before. If that is not possible, no earlier change
+//! is undone in its place.
 
 use control::audit::{Entry, Event};
 use control::{Change, Condition, State};
 use model::LogPosition;
 use model::resource::Key;
 
-use super::{Versions, compare, write_again, write_options};
+use super::{Versions, compare, has_whole_history, write_again, write_options};
 use crate::error::Error;
 use crate::session::Session;
 use crate::view::{ChangeQuery, Undo, UndoRequest, UndoneResource};
@@ -35,26 +36,58 @@ impl Session {
             let events = entry.events.iter();
             let events =
                 events.filter(|it| visible.as_ref().is_none_or(|own| own.shows(entry, it)));
-            let keys: Vec<Key> = events.filter_map(|it| changed_key(state, entry, it)).collect();
-            (!keys.is_empty()).then_some((entry, keys))
+            let events: Vec<_> = events.filter(|it| is_change(state, entry, it)).collect();
+            (!events.is_empty()).then_some((entry, events))
         };
-        state.audit(LogPosition::ZERO).into_iter().rev().find_map(changed).ok_or_else(|| {
-            let next = "name a resource, as in `shoal rollback site NAME`";
+        let next = "name a resource, as in `shoal rollback site NAME`";
+        let last = state.audit(LogPosition::ZERO).into_iter().rev().find_map(changed);
+        let (entry, events) = last.ok_or_else(|| {
             Error::NoSuchVersion(format!("the audit trail has no change to undo: {next}"))
-        })
+        })?;
+        let key = |event: &Event| {
+            versioned_key(event).cloned().ok_or_else(|| {
+                let Event { action, key, detail } = event;
+                let words = [
+                    action.clone(),
+                    key.as_ref().map(Key::to_string).unwrap_or_default(),
+                    detail.clone(),
+                ];
+                let what = Vec::from_iter(words.into_iter().filter(|it| !it.is_empty())).join(" ");
+                Error::Invalid(format!(
+                    "the last change was \"{what}\", which a rollback cannot undo: {next}"
+                ))
+            })
+        };
+        Ok((entry, events.into_iter().map(key).collect::<Result<_, _>>()?))
     }
 }
 
-/// The resource of `event`, if files describe it and it got a new version.
-fn changed_key(state: &State, entry: &Entry, event: &Event) -> Option<Key> {
-    let key = event.key.as_ref().filter(|key| key.kind().is_declarative())?;
-    let is_changed = match event.action.as_str() {
-        "delete" | "promote" => true,
+/// Whether `event` is something that an operator has changed.
+fn is_change(state: &State, entry: &Entry, event: &Event) -> bool {
+    match (event.action.as_str(), versioned_key(event)) {
+        ("purge" | "soft-purge" | "renew" | "abort" | "invite" | "join", _) => false,
+        ("rollout", _) => state
+            .running_rollouts()
+            .any(|it| event.key.as_ref().is_some_and(|key| it.resources.contains(key))),
         // A write of the same content makes no version.
-        "put" => state.revisions(key).last()?.time.is_none_or(|time| time == entry.time),
-        _ => false,
+        ("put", Some(key)) => {
+            let last = state.revisions(key).pop();
+            last.is_some_and(|it| it.time.is_none_or(|time| time == entry.time))
+        }
+        (_, Some(_)) => true,
+        // Nodes write some by themselves, such as ordered certificates.
+        (_, None) => entry.actor.is_some(),
+    }
+}
+
+/// The resource of `event`, if the history has all that was there before.
+fn versioned_key(event: &Event) -> Option<&Key> {
+    let is_of_document = match event.action.as_str() {
+        // Others are about the entries of a store or an address set.
+        "put" => event.detail.starts_with("version "),
+        action => matches!(action, "delete" | "promote"),
     };
-    is_changed.then(|| key.clone())
+    event.key.as_ref().filter(|key| is_of_document && has_whole_history(key.kind()))
 }
 
 fn undo_one(state: &State, versions: &Versions) -> Result<(Change, UndoneResource), Error> {
