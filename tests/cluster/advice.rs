@@ -157,6 +157,8 @@ async fn mending_all_flaws_of_a_site_brings_what_was_foretold() -> Result<()> {
     let numbers: Vec<String> = numbers.map(|(number, _)| number.to_string()).collect();
     let apply = ["advise", "--apply", &numbers.join(","), "--idempotency-key=once"];
     shoal_at(stage.anyone()?.admin, &apply).await?.well()?;
+    let stale = shoal_at(stage.anyone()?.admin, &["advise", "--apply", &numbers[0]]).await?;
+    ensure!(stale.code == 1 && stale.err.contains("has changed since"), "{stale:?}");
     let retry = shoal_at(stage.anyone()?.admin, &apply).await?;
     ensure!(retry.code == 0 && retry.err.contains("not made again"), "{retry:?}");
     let gains = report.advice.iter().filter(of_site).map(|advice| advice.hit_ratio_points);

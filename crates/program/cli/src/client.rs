@@ -127,6 +127,11 @@ impl Admin {
         self.token_file.as_deref()
     }
 
+    /// The node's address.
+    pub(crate) fn url(&self) -> String {
+        self.url.to_string()
+    }
+
     /// Sends a request to the node's API, and returns its answer, whatever that is. The error is a
     /// [`NoAnswer`] if the node may have got the request.
     pub(crate) async fn call(

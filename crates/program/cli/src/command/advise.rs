@@ -1,5 +1,7 @@
 //! `shoal advise`: which settings would let the caches answer more requests, and by how much.
 
+mod shown;
+
 use std::fmt::{self, Display};
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,11 +9,13 @@ use std::time::Duration;
 use advice::{Change, Switch};
 use anyhow::{bail, ensure};
 use http::Method;
-use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest, Resources};
+use manage::view::{
+    AdviceReport, Advised, Distributions, DistributionsRequest, Resource, Resources,
+};
 use model::resource::Kind;
 use model::{Distribution, DistributionName};
 use serde_json::json;
-use terminal::output::{BOLD, DIM, GOOD, paint};
+use terminal::output::{self, BOLD, DIM, GOOD, paint};
 use terminal::units::grouped;
 
 use crate::client::{self, Globals, Identity, Retry};
@@ -26,7 +30,8 @@ const DEADLINE: Duration = Duration::from_secs(30);
 /// that do not change what viewers get are tried. Each gain is in addition to those above it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Apply the advice with these numbers, such as `1,3`, and print what changes.
+    /// Apply the advice with these numbers in the list that was last shown, such as `1,3`, and print
+    /// what changes.
     #[arg(long, value_name = "NUMBER", value_delimiter = ',')]
     apply: Vec<usize>,
     /// Only for this site. Give it with --apply too, since the numbers differ.
@@ -43,15 +48,20 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let admin = &globals.admin;
     let site = arguments.site.as_ref();
     let query = site.map(|name| format!("?distribution={name}")).unwrap_or_default();
-    let report: AdviceReport = admin.get_documents(&format!("/v1/advice{query}"), DEADLINE).await?;
-    let target = match arguments.apply.is_empty() {
-        true => "/v1/distributions",
-        // What is written must be whole.
-        false => "/v1/distributions?secrets=true",
-    };
-    let Distributions { distributions, .. } = admin.get_documents(target, DEADLINE).await?;
+    let target = format!("/v1/advice{query}");
+    let url = format!("{}{target}", admin.url());
     if !arguments.apply.is_empty() {
-        return follow(&arguments, &report, resolved(distributions, globals).await?, globals).await;
+        // What is written must be whole.
+        let all: Distributions =
+            admin.get_documents("/v1/distributions?secrets=true", DEADLINE).await?;
+        let known = resolved(all.distributions, globals).await?;
+        return follow(&arguments, &shown::load(&url)?, known, globals).await;
+    }
+    let report: AdviceReport = admin.get_documents(&target, DEADLINE).await?;
+    let Distributions { distributions, .. } =
+        admin.get_documents("/v1/distributions", DEADLINE).await?;
+    if let Err(error) = shown::save(&url, &report) {
+        output::note(format!("--apply will not work, since the list is not saved: {error:#}"));
     }
     globals.show(&report, || Shown { report: &report, present: &distributions, site })
 }
@@ -84,7 +94,6 @@ async fn follow(
     known: Vec<Arc<Distribution>>,
     globals: &Globals,
 ) -> anyhow::Result<()> {
-    // Once advice is followed, the same number stands for the next one.
     let command = site.as_ref().map_or("advise".to_owned(), |name| format!("advise {name}"));
     let identity = Identity::of(&(command, numbers))?;
     let mut writer = retry.writer(&globals.admin);
@@ -103,6 +112,14 @@ async fn follow(
                 None => &advice.change,
             };
             bail!("advice {number} is for nodes: {step}");
+        }
+        if let Some((name, version)) = advice.distribution.as_ref().zip(advice.version) {
+            let target = format!("/v1/resources/{}/{name}", Kind::Distribution);
+            let present: Resource = globals.admin.get(&target, DEADLINE).await?;
+            ensure!(
+                present.version == version,
+                "the site {name} has changed since advice {number} was shown: run `shoal advise` again"
+            );
         }
         let details = || advice.details.clone();
         for one in &mut changed {

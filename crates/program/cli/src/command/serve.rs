@@ -37,7 +37,7 @@ use node::config::Config;
 use node::enrol::DEFAULT_REGION;
 use node::logging::{self, LogLevel};
 use node::restart;
-pub(super) use other_nodes::shell_word;
+pub(super) use other_nodes::{shell_word, state_directory};
 
 /// The data directory unless --data-dir names another.
 pub(super) const DEFAULT_DATA_DIR: &str = "shoal-data/node";

@@ -63,8 +63,13 @@ fn listed() -> Vec<PathBuf> {
 }
 
 fn file() -> Option<PathBuf> {
+    Some(state_directory()?.join("nodes"))
+}
+
+/// Where commands keep what they remember for this account.
+pub(crate) fn state_directory() -> Option<PathBuf> {
     let variable = |name| std::env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
     let state =
         variable("XDG_STATE_HOME").or_else(|| Some(variable("HOME")?.join(".local/state")))?;
-    Some(state.join("shoal/nodes"))
+    Some(state.join("shoal"))
 }
