@@ -22,6 +22,7 @@ mod named_policies;
 mod tokens;
 mod history;
 mod settings;
+mod guards;
 mod foreign_text;
 mod site_directories;
 mod functions;

@@ -97,7 +97,8 @@ impl Session {
         query: ChangeQuery,
     ) -> Result<DistributionReceipt, Error> {
         let options = WriteOptions::of(query.wait())?;
-        let changes = vec![(String::new(), Change::put(distribution))];
+        let tags = crate::manual_guards::tags(&self.state(), &distribution, None);
+        let changes = vec![(String::new(), Change::put(distribution).with_tags(tags))];
         let ResourcesReceipt { changes, outdated, warnings, receipt, .. } =
             self.apply(changes, &[], query.dry_run, &options).await?;
         Ok(DistributionReceipt { change: changes[0].change, outdated, warnings, receipt })

@@ -36,6 +36,7 @@ mod restore;
 mod report;
 mod notifications;
 pub mod difference;
+pub mod manual_guards;
 pub mod diagnosis;
 pub mod view;
 

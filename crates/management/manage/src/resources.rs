@@ -17,7 +17,7 @@ use crate::view::{
     self, ChangeQuery, ChangedResource, OutdatedCopies, PlannedChange, Receipt, Resource,
     ResourceChange, Resources, ResourcesReceipt, ResourcesRequest,
 };
-use crate::{difference, dns, purges};
+use crate::{difference, dns, manual_guards, purges};
 
 impl Session {
     /// All resources, without their documents.
@@ -80,6 +80,9 @@ impl Session {
             let change = ResourceChange {
                 document: Some(document_to_json(&document)),
                 delete: false,
+                tags: document
+                    .as_distribution()
+                    .and_then(|it| manual_guards::tags(&state, it, None)),
                 if_absent: present.is_none(),
                 if_version: present.map(|present| present.version),
                 ..ResourceChange::new(&key, None)
@@ -97,6 +100,20 @@ impl Session {
         let changes: Vec<_> = planned.iter().map(|it| it.change.clone()).collect();
         let query = ChangeQuery { dry_run: true, ..ChangeQuery::default() };
         self.change_resources(changes.into(), |_| String::new(), query).await.map(drop)
+    }
+
+    /// Makes one change that somebody has written by hand.
+    pub async fn change_resource(
+        &self,
+        mut change: ResourceChange,
+        query: ChangeQuery,
+    ) -> Result<ResourcesReceipt, Error> {
+        if let Ok(Change::Put { document: Document::Distribution(site), .. }) =
+            parse(change.clone())
+        {
+            change.tags = manual_guards::tags(&self.state(), &site, change.tags);
+        }
+        self.change_resources(vec![change].into(), |_| String::new(), query).await
     }
 
     /// Makes all changes or none. `path` says where in the request each one stands.

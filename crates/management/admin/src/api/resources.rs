@@ -187,7 +187,7 @@ async fn change_one(
         return Err(malformed("If-None-Match: expected *"));
     }
     change.if_absent = headers.contains_key(IF_NONE_MATCH);
-    let result = session.change_resources(vec![change].into(), |_| String::new(), query).await;
+    let result = session.change_resource(change, query).await;
     Ok(Json(result.map_err(conditional)?))
 }
 

@@ -4,6 +4,7 @@ mod authority;
 mod definitions;
 mod dns;
 mod files;
+mod guards;
 mod https;
 mod limits;
 mod mesh;
@@ -71,8 +72,8 @@ pub(crate) struct Arguments {
     /// first.
     #[arg(long, conflicts_with = "rollout")]
     prune: bool,
-    /// With --prune: do not ask.
-    #[arg(long, short, requires = "prune")]
+    /// Do not ask before pruning, or before removing a guard that was set in the console.
+    #[arg(long, short)]
     yes: bool,
     /// Purge everything, or this path, of each site that changes, in the same step; may be
     /// repeated.
@@ -222,6 +223,7 @@ async fn apply(
     if !globals.json {
         note_stale_if_error(&distributions);
     }
+    guards::confirm(&distributions, &present, arguments, &globals.admin).await?;
     if writer.earlier(identity).await?.is_some() {
         report.leave_unchanged();
         if !purge.is_empty() {

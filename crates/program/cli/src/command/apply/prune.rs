@@ -51,15 +51,20 @@ impl Pruned {
         }
         output::note("not in the files, and to be deleted:");
         self.deleted.keys().for_each(|key| output::note(format!("  {key}")));
-        if is_confirmed || !stdin().is_terminal() || !output::has_audience() {
-            return Ok(());
-        }
-        output::note("Delete these? [y/N]");
-        let mut answer = String::new();
-        stdin().read_line(&mut answer)?;
-        ensure!(["y", "yes"].contains(&&*answer.trim().to_lowercase()), "nothing was written");
+        ensure!(is_confirmed || ask("Delete these?")? != Some(false), "nothing was written");
         Ok(())
     }
+}
+
+/// The answer to `question`, if somebody is at the terminal.
+pub(super) fn ask(question: &str) -> anyhow::Result<Option<bool>> {
+    if !stdin().is_terminal() || !output::has_audience() {
+        return Ok(None);
+    }
+    output::note(format!("{question} [y/N]"));
+    let mut answer = String::new();
+    stdin().read_line(&mut answer)?;
+    Ok(Some(["y", "yes"].contains(&&*answer.trim().to_lowercase())))
 }
 
 async fn fetch(kind: Kind, name: &str, admin: &Admin) -> anyhow::Result<Document> {
