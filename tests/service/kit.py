@@ -220,6 +220,14 @@ def can_read(machine, user, path):
     return machine.root(f"runuser -u {user} -- cat {path}", check=False).returncode == 0
 
 
+def assert_other_account_gets_nothing(machine, data):
+    """It reads the metrics and the probes, and nothing else of the node."""
+    curl = "runuser -u nobody -- curl -s -o /dev/null -w '%{http_code}' 127.0.0.1:7480"
+    for path, status in {"/v1/distributions": "401", "/metrics": "200", "/readyz": "200"}.items():
+        assert machine.root(curl + path).stdout == status, path
+    assert machine.root(f"runuser -u nobody -- ls {data}/raft", check=False).returncode != 0
+
+
 def service_can_see(machine, path, unit="shoal"):
     """Whether the path exists in the service's mount namespace."""
     pid = unit_property(machine, "MainPID", unit)

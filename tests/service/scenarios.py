@@ -51,6 +51,7 @@ def tutorial_node_survives_reboot_upgrade_package_and_removal(files):
         # From here on, a verified response shows that the certificate was kept.
         pebble.stop()
         machine.user("shoal apply project/blog.toml")
+        kit.assert_other_account_gets_nothing(machine, OLD_DATA)
         kit.fill_cache(machine, CACHED)
         identity = kit.identity(machine, OLD_DATA)
         folders = (HOME, PROJECT, f"{PROJECT}/dist", f"{PROJECT}/dist/index.html")
@@ -70,6 +71,8 @@ def tutorial_node_survives_reboot_upgrade_package_and_removal(files):
         assert kit.permissions(machine, *folders) == permissions
         assert not kit.service_can_see(machine, f"{HOME}/notes")
         assert_has_aws_key(machine)
+        assert "blog" in machine.user("shoal get sites").stdout
+        kit.assert_other_account_gets_nothing(machine, DATA)
 
         kit.build_site(machine, "second")
         kit.wait_for_body(machine, SHOP, "second")

@@ -205,6 +205,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn logs_in_an_open_directory_become_private() {
+        let directory = tempfile::tempdir().unwrap();
+        let raft = directory.path().join("raft");
+        fs::create_dir(&raft).unwrap();
+        fs::set_permissions(&raft, Permissions::from_mode(0o755)).unwrap();
+        hide_logs(directory.path()).unwrap();
+        for path in [raft, directory.path().join("logs")] {
+            assert_eq!(path.metadata().unwrap().permissions().mode() & 0o007, 0, "{path:?}");
+        }
+    }
+
+    #[test]
     fn a_directory_keeps_its_instance() {
         let directory = tempfile::tempdir().unwrap();
         let new = directory.path().join("deep/new");
