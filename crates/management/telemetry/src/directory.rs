@@ -5,6 +5,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -46,7 +47,9 @@ impl Directory {
     pub(crate) fn pack(&self, written: &Path) -> io::Result<()> {
         let (packed, unfinished) = (written.with_extension(PACKED), written.with_extension("part"));
         let mut source = File::open(written)?;
-        let target = BufWriter::new(File::create(&unfinished)?);
+        let mut options = File::options();
+        options.write(true).create(true).truncate(true).mode(crate::sheet::MODE);
+        let target = BufWriter::new(options.open(&unfinished)?);
         let mut encoder = GzEncoder::new(target, Compression::fast());
         io::copy(&mut source, &mut encoder)?;
         encoder.finish()?.flush()?;
@@ -131,6 +134,7 @@ mod tests {
         directory.pack(&path).unwrap();
         let packed = path.with_extension("gz");
         let mut text = String::new();
+        assert_eq!(std::os::unix::fs::MetadataExt::mode(&packed.metadata().unwrap()) & 0o007, 0);
         GzDecoder::new(File::open(&packed).unwrap()).read_to_string(&mut text).unwrap();
         assert_eq!((text.as_str(), path.exists()), ("hello", false));
         assert_eq!(directory.make_room(), 0);

@@ -5,12 +5,16 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use model::Logging;
 
 use crate::format;
+
+/// URLs may have tokens, so other accounts read no log.
+pub(crate) const MODE: u32 = 0o640;
 
 /// Bytes of a file before the next one begins.
 const BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -81,7 +85,7 @@ fn append(path: &Path, head: &[u8], lines: &[u8]) -> io::Result<u64> {
 }
 
 fn open(path: &Path) -> io::Result<File> {
-    let open = || File::options().create(true).append(true).open(path);
+    let open = || File::options().create(true).append(true).mode(MODE).open(path);
     match (open(), path.parent()) {
         (Err(error), Some(parent)) if error.kind() == io::ErrorKind::NotFound => {
             fs::create_dir_all(parent)?;

@@ -89,10 +89,11 @@ pub(crate) fn hide_logs(directory: &Path) -> anyhow::Result<()> {
     // On a full disk, no access log is written either.
     drop(fs::create_dir(directory.join("logs")));
     for path in ["logs", "lost", "raft", "raft.format-1"].map(|name| directory.join(name)) {
-        if path.metadata().is_ok_and(|it| it.is_dir() && it.permissions().mode() & 0o007 != 0) {
-            fs::set_permissions(&path, Permissions::from_mode(0o700)).with_context(|| {
-                format!("other accounts can read {0}: run `chmod o-rwx {0}`", path.display())
-            })?;
+        let mode = path.metadata().ok().filter(|it| it.is_dir()).map(|it| it.permissions().mode());
+        if let Some(mode) = mode.filter(|mode| mode & 0o007 != 0) {
+            fs::set_permissions(&path, Permissions::from_mode(mode & !0o007)).with_context(
+                || format!("other accounts can read {0}: run `chmod o-rwx {0}`", path.display()),
+            )?;
         }
     }
     Ok(())
