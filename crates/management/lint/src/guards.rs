@@ -16,12 +16,15 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
                 challenges of later rules. To refuse everybody else, add a rule with block = true";
             warnings.add_exposure(format!("rules[{at}].allow"), message.to_owned());
         }
-        let protects = rule.is_guard() || rule.bypass_cache;
+        let protects = rule.is_guard() || rule.bypass_cache || rule.rate_limit.is_some();
         for path in rule.when.path.iter().map(|it| it.canonical()).filter(|_| protects) {
             let placeholder = named_segment(path).map(|name| {
                 format!("{name} matches only that text, so the rule protects nothing: write *")
             });
-            if let Some(message) = placeholder.or_else(|| invisible_character(path)) {
+            // Of a block, `/.*` is meant for hidden files.
+            let regex = (path.ends_with('$') || path.ends_with("/.*") && rule.auth().is_some())
+                .then(|| "is no regular expression: write *, or use path_regex".to_owned());
+            if let Some(message) = placeholder.or(regex).or_else(|| invisible_character(path)) {
                 warnings.add_exposure(format!("rules[{at}].when.path"), message);
             }
         }
@@ -38,17 +41,31 @@ mod tests {
     fn guard_that_cannot_work_is_refused_but_a_stored_one_is_only_named() {
         let block = |path| format!("[[rules]]\nwhen.path = '{path}'\nblock = true");
         let allow = "[[rules]]\nwhen.address = '192.0.2.0/24'\nallow = true";
+        let refuse = |when| format!("[[rules]]\n{when}\nblock = true");
+        let jwt = "[[rules]]\njwt = { jwks_url = 'https://sso.example/keys', audience = 'a' }";
+        let fixed =
+            "[[cache_behaviors]]\npath_pattern = '/u/:id/*'\nfixed_response.response_code = 403";
+        let key = "default_cache_behavior.cache_policy.query_strings.whitelist = ['id,page']";
         for (keys, expected) in [
             (block("/users/:id/admin"), Some("rules[0].when.path")),
             (block("/users/:id"), Some("rules[0].when.path")),
             (block("/users/{id}/admin"), Some("rules[0].when.path")),
             (block("/admin\u{200b}/*"), Some("rules[0].when.path")),
+            (block("/users/:id.json"), Some("rules[0].when.path")),
+            (block("/admin/.*$"), Some("rules[0].when.path")),
             (block("/wiki/Special:Users"), None),
+            (block("/.*"), None),
+            (refuse("when.host = 'b.example'"), Some("rules[0].when.host")),
+            (refuse("when.host = ['a.example', 'b.example']"), None),
+            (refuse("when.header.user-agent = 'GPTBot'"), Some("rules[0].when.header")),
+            (jwt.to_owned(), Some("rules[0].jwt")),
+            (fixed.to_owned(), Some("cache_behaviors[0].path_pattern")),
+            (key.to_owned(), Some("default_cache_behavior.cache_policy.query_strings")),
             (allow.to_owned(), Some("rules[0].allow")),
             (format!("{allow}\n[[rules]]\nblock = true"), None),
             ("client_roots = '-----BEGIN CERTIFICATE-----'".to_owned(), Some("client_roots")),
         ] {
-            let text = format!("name = 'a'\norigin = 'a'\n{keys}");
+            let text = format!("name = 'a'\naliases = ['a.example']\norigin = 'a'\n{keys}");
             let mut site = toml::from_str(&text).unwrap();
             let named = crate::exposures(&site).first().map(|it| it.key.clone());
             assert_eq!(named.as_deref(), expected, "{keys}");

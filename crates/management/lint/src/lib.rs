@@ -58,10 +58,7 @@ pub fn prepare(site: &mut Distribution) -> Result<Vec<Warning>, Misfit> {
     crls::check(site)?;
     let mut warnings = Warnings::default();
     rules(site, &mut warnings);
-    match warnings.0.iter().find(|warning| warning.is_exposure).cloned() {
-        Some(Warning { key, message, .. }) => Err(Misfit { key, problem: message }),
-        None => Ok(warnings.0),
-    }
+    warnings.unless_exposed()
 }
 
 /// The warnings for a stored distribution, which an earlier version may have accepted.
@@ -74,12 +71,15 @@ pub fn inspect(stored: &Distribution) -> Vec<Warning> {
     warnings.0
 }
 
-/// The guards of a stored distribution that do not work. This costs far less than [`inspect`].
+/// The guards and cache keys of a stored distribution that do not work. This costs far less than
+/// [`inspect`].
 pub fn exposures(stored: &Distribution) -> Vec<Warning> {
     let mut warnings = Warnings::default();
     precedence::check(stored, &mut warnings);
+    site_rules::check(stored, &mut warnings);
     guards::check(stored, &mut warnings);
     rewrites::check(stored, &mut warnings);
+    stored.behaviors().for_each(|(at, it)| names::check_lists(&at, it, &mut warnings));
     warnings.0.retain(|warning| warning.is_exposure);
     warnings.0
 }
@@ -169,7 +169,7 @@ fn named_policy(document: &mut Document) -> Result<Vec<Warning>, Misfit> {
         warning.key = warning.key.replacen(&format!(".{}.", document.kind()), "", 1);
     }
     document.set_policy_from(behavior);
-    document.check().map(|()| warnings.0)
+    document.check().and_then(|()| warnings.unless_exposed())
 }
 
 fn rules(site: &Distribution, warnings: &mut Warnings) {
@@ -195,11 +195,22 @@ struct Warnings(Vec<Warning>);
 
 impl Warnings {
     fn add(&mut self, key: impl Into<String>, message: impl Into<String>) {
-        self.0.push(Warning { key: key.into(), message: message.into(), is_exposure: false });
+        self.add_as(false, key, message);
     }
 
     fn add_exposure(&mut self, key: String, message: String) {
-        self.0.push(Warning { key, message, is_exposure: true });
+        self.add_as(true, key, message);
+    }
+
+    fn add_as(&mut self, is_exposure: bool, key: impl Into<String>, message: impl Into<String>) {
+        self.0.push(Warning { key: key.into(), message: message.into(), is_exposure });
+    }
+
+    fn unless_exposed(self) -> Result<Vec<Warning>, Misfit> {
+        match self.0.iter().find(|warning| warning.is_exposure).cloned() {
+            Some(Warning { key, message, .. }) => Err(Misfit { key, problem: message }),
+            None => Ok(self.0),
+        }
     }
 
     /// Adds `message` for each of the `keys` of the table `at` that is marked as set.

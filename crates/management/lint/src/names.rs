@@ -37,8 +37,14 @@ pub(crate) fn check_lists(at: &str, behavior: &CacheBehavior, warnings: &mut War
         ),
     ];
     for (key, names, separators) in lists {
+        // Requests that differ in what was meant would get the same copy.
+        let is_keyed = match key {
+            "cache_policy.query_strings" => matches!(cache.query_strings, Names::Whitelist(_)),
+            "cache_policy.cookies" => matches!(cache.cookies, Names::Whitelist(_)),
+            key => key == "cache_policy.headers",
+        };
         for message in names.into_iter().filter_map(|name| unmatched(name, separators)) {
-            warnings.add(format!("{at}.{key}"), message);
+            warnings.add_as(is_keyed && !cache.is_disabled(), format!("{at}.{key}"), message);
         }
     }
 }

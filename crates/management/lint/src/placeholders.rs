@@ -54,13 +54,11 @@ fn in_target(target: &Target) -> Option<String> {
     found.map(message).or_else(|| in_text(text))
 }
 
-/// The first segment such as `:id`, or `{id}` in canonical form.
+/// The first segment such as `:id`, `{id}` or `<id>`.
 pub(crate) fn named_segment(path: &str) -> Option<&str> {
-    let is_name =
-        |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(is_in_name);
     path.split(['/', '?']).find(|segment| {
-        let in_braces = || segment.strip_prefix("%7B")?.strip_suffix("%7D");
-        segment.strip_prefix(':').or_else(in_braces).is_some_and(is_name)
+        let name = [":", "{", "%7B", "<", "%3C"].iter().find_map(|it| segment.strip_prefix(it));
+        name.is_some_and(|name| name.starts_with(char::is_alphabetic))
     })
 }
 

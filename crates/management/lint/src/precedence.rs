@@ -6,6 +6,7 @@ use model::{CacheBehavior, Distribution};
 
 use crate::Warnings;
 use crate::pattern::{covers, overlap};
+use crate::placeholders::named_segment;
 
 pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     let listed = &site.cache_behaviors;
@@ -26,10 +27,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
                 "paths that match both \"{given}\" and the earlier \"{open}\" need no signature: \
                  list it before \"{open}\""
             );
-            match site.cloudfront_statuses {
-                true => warnings.add(key, message),
-                false => warnings.add_exposure(key, message),
-            }
+            warnings.add_as(!site.cloudfront_statuses, key, message);
         }
     }
     default_behavior(site, warnings);
@@ -92,6 +90,8 @@ fn misspelled(site: &Distribution, given: &str) -> Option<(&'static str, String)
         let meant = meant.trim_start_matches('~').replace(".*", "*");
         let start = if meant.starts_with('.') { "*" } else { "" };
         Some(("patterns are not regular expressions", format!("{start}{meant}")))
+    } else if let Some(name) = named_segment(given) {
+        Some(("patterns have no placeholders", given.replace(name, "*")))
     } else if given.split('/').any(|segment| segment == "." || segment == "..") {
         Some(("paths are compared without dot segments", without_dot_segments(given)))
     } else if let Some(root) = site.default_root_object.as_ref().filter(|_| given == "/") {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use model::rule::{Mode, Target};
 use model::{CacheBehavior, Distribution, ResponseHeadersPolicy, Rule};
 
-use crate::{Warning, Warnings, pattern};
+use crate::{Warnings, pattern};
 
 pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     let enforced = || site.rules.iter().enumerate().filter(|(_, it)| it.mode == Mode::Enforce);
@@ -24,7 +24,7 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             }
         }
         for (message, is_exposure) in messages {
-            warnings.0.push(Warning { key: format!("rules[{at}].rewrite"), message, is_exposure });
+            warnings.add_as(is_exposure, format!("rules[{at}].rewrite"), message);
         }
     }
 }

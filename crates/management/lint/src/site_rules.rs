@@ -28,10 +28,11 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             );
             warnings.add(format!("rules[{at}].rewrite"), message);
         }
-        if rule.jwt.as_ref().is_some_and(|jwt| jwt.issuer.is_none()) {
+        if let Some(jwt) = rule.jwt.as_ref().filter(|jwt| jwt.issuer.is_none()) {
             let message = "has no issuer, so it accepts whatever these keys have signed, also for \
                 another tenant: add issuer";
-            warnings.add(format!("rules[{at}].jwt"), message);
+            // Providers sign for all their customers with the keys at one URL.
+            warnings.add_as(jwt.jwks_url.is_some(), format!("rules[{at}].jwt"), message);
         }
         check_second_password(site, at, warnings);
         check_hosts(site, at, warnings);
@@ -113,7 +114,9 @@ fn check_hosts(site: &Distribution, at: usize, warnings: &mut Warnings) {
         let message = format!(
             "\"{host}\" never matches, since the site does not serve it: add it to domains"
         );
-        warnings.add(format!("rules[{at}].when.host"), message);
+        let rule = &site.rules[at];
+        let is_open = is_enforced_guard(rule) && !rule.when.host.iter().any(|it| is_served(&it));
+        warnings.add_as(is_open, format!("rules[{at}].when.host"), message);
     }
 }
 
@@ -127,8 +130,14 @@ fn check_user_agents(rule: &Rule, at: usize, warnings: &mut Warnings) {
     {
         let message =
             format!("matches only a User-Agent that is exactly {name:?}: write \"*{name}*\"");
-        warnings.add(format!("rules[{at}].when.header"), message);
+        let is_negated = rule.when.header.iter().all(|(_, it)| !it.0.contains(name));
+        let is_open = is_enforced_guard(rule) && !is_negated;
+        warnings.add_as(is_open, format!("rules[{at}].when.header"), message);
     }
+}
+
+fn is_enforced_guard(rule: &Rule) -> bool {
+    rule.mode == Mode::Enforce && rule.is_guard()
 }
 
 fn check_target(rule: &Rule, at: usize, warnings: &mut Warnings) {
@@ -192,7 +201,7 @@ mod tests {
         ] {
             let site = "name = 'a'\naliases = ['a.example', '*.b.example']\norigin = 'a'";
             let text = format!("{site}\n[[rules]]\n{rule}");
-            let found = crate::prepare(&mut toml::from_str(&text).unwrap()).unwrap();
+            let found = crate::inspect(&toml::from_str(&text).unwrap());
             let said: String = found.iter().map(ToString::to_string).collect();
             assert!(said.starts_with(expected) && said.is_empty() == expected.is_empty(), "{said}");
         }

@@ -14,7 +14,7 @@ const WITH_VARIABLES: [&str; 4] =
 /// A warning if `text` has one, also as an escape. Joiners are left out, since words have them.
 pub fn invisible_character(text: &str) -> Option<String> {
     let decoded = model::percent::decode(text.as_bytes());
-    let is_invisible = |it: &char| matches!(it, '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
+    let is_invisible = |it: &char| matches!(it, '\u{a0}' | '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
     let found = String::from_utf8_lossy(&decoded).chars().find(is_invisible)?;
     Some(format!(
         "has the invisible character U+{:04X}, which counts: unless it is meant, type this anew",
@@ -113,7 +113,7 @@ mod tests {
         ] {
             site["name"] = "shop".into();
             site.as_object_mut().unwrap().entry("origin").or_insert("app".into());
-            let found = crate::prepare(&mut serde_json::from_value(site).unwrap()).unwrap();
+            let found = crate::inspect(&serde_json::from_value(site).unwrap());
             assert_eq!(found.len(), expected.iter().len(), "{expected:?}: {found:?}");
             assert!(expected.is_none_or(|it| found[0].to_string().contains(it)), "{found:?}");
         }

@@ -253,6 +253,6 @@ fn rollbacks(state: &State) -> Vec<Rollback> {
 fn open_guard(site: &model::Distribution) -> Option<Trouble> {
     let name = &site.name;
     let exposure = lint::exposures(site).into_iter().next()?;
-    let what = format!("a guard of {name} does not work: {exposure}");
+    let what = format!("a setting of {name} leaves content open: {exposure}");
     Some(Trouble::new(format!("guard/{name}"), what).of_site(name.as_str()))
 }
