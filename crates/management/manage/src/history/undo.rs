@@ -65,10 +65,7 @@ impl Session {
 /// Whether `event` is something that an operator has changed.
 fn is_change(state: &State, entry: &Entry, event: &Event) -> bool {
     match (event.action.as_str(), versioned_key(event)) {
-        ("purge" | "soft-purge" | "renew" | "abort" | "invite" | "join", _) => false,
-        ("rollout", _) => state
-            .running_rollouts()
-            .any(|it| event.key.as_ref().is_some_and(|key| it.resources.contains(key))),
+        ("purge" | "soft-purge" | "renew" | "invite" | "join", _) => false,
         // A write of the same content makes no version.
         ("put", Some(key)) => {
             let last = state.revisions(key).pop();
