@@ -119,7 +119,7 @@ fn import_lists_what_it_leaves_out_and_keeps_references_to_missing_key_groups() 
     assert_eq!(site.default_cache_behavior.trusted_key_groups[0].as_str(), format!("cf-{group}"));
     let [waf, groups] = &imported.left_out[..] else { panic!("{:?}", imported.left_out) };
     assert!(waf.contains("WebACLId") && groups.contains("TrustedKeyGroups"), "{waf} {groups}");
-    assert_eq!(Vec::from_iter(site.guards())[0], r#"block for {"path":["/*"]}"#);
+    assert!(site.rules[0].block && site.rules[0].when.path[0].canonical() == "/*");
 }
 
 #[test]
@@ -135,8 +135,8 @@ fn import_blocks_the_paths_whose_guard_it_leaves_out() {
         paid[key] = value;
         config["CacheBehaviors"] = json!({ "Items": [paid] });
         let imported = import(&[("a.json".into(), config)], None).unwrap();
-        let guards = imported.documents[0].as_distribution().unwrap().guards();
-        assert!(guards.contains(r#"block for {"path":["/paid/*"]}"#), "{key}: {guards:?}");
+        let rule = &imported.documents[0].as_distribution().unwrap().rules[0];
+        assert!(rule.block && rule.when.path[0].canonical() == "/paid/*", "{key}: {rule:?}");
         assert!(imported.left_out[0].contains("remove the rule not-carried-over"), "{key}");
     }
 }

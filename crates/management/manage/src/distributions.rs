@@ -97,8 +97,9 @@ impl Session {
         query: ChangeQuery,
     ) -> Result<DistributionReceipt, Error> {
         let options = WriteOptions::of(query.wait())?;
-        let tags = crate::manual_guards::tags(&self.state(), &distribution, None);
-        let changes = vec![(String::new(), Change::put(distribution).with_tags(tags))];
+        let document = distribution.into();
+        let tags = crate::manual_guards::tags(&self.state(), &document, None);
+        let changes = vec![(String::new(), Change::put(document).with_tags(tags))];
         let ResourcesReceipt { changes, outdated, warnings, receipt, .. } =
             self.apply(changes, &[], query.dry_run, &options).await?;
         Ok(DistributionReceipt { change: changes[0].change, outdated, warnings, receipt })

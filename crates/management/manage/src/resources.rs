@@ -80,9 +80,7 @@ impl Session {
             let change = ResourceChange {
                 document: Some(document_to_json(&document)),
                 delete: false,
-                tags: document
-                    .as_distribution()
-                    .and_then(|it| manual_guards::tags(&state, it, None)),
+                tags: manual_guards::tags(&state, &document, None),
                 if_absent: present.is_none(),
                 if_version: present.map(|present| present.version),
                 ..ResourceChange::new(&key, None)
@@ -108,10 +106,8 @@ impl Session {
         mut change: ResourceChange,
         query: ChangeQuery,
     ) -> Result<ResourcesReceipt, Error> {
-        if let Ok(Change::Put { document: Document::Distribution(site), .. }) =
-            parse(change.clone())
-        {
-            change.tags = manual_guards::tags(&self.state(), &site, change.tags);
+        if let Ok(Change::Put { document, .. }) = parse(change.clone()) {
+            change.tags = manual_guards::tags(&self.state(), &document, change.tags);
         }
         self.change_resources(vec![change].into(), |_| String::new(), query).await
     }

@@ -101,7 +101,7 @@ async fn follow(
         return globals.show(&json!({ "changes": {}, "receipt": earlier.answer }), || "");
     }
     let mut changed = known.clone();
-    for number in numbers {
+    for number in model::sort::distinct(numbers.iter().copied()) {
         let advice = number.checked_sub(1).and_then(|at| report.advice.get(at));
         let Some(advice) = advice else {
             bail!("there is no advice {number}: shoal advise lists what there is");

@@ -223,7 +223,8 @@ async fn apply(
     if !globals.json {
         note_stale_if_error(&distributions);
     }
-    guards::confirm(&distributions, &present, arguments, &globals.admin).await?;
+    let (sites, others) = ((&*distributions, &present), (&*definitions, &defined));
+    guards::confirm(sites, others, arguments, &globals.admin).await?;
     if writer.earlier(identity).await?.is_some() {
         report.leave_unchanged();
         if !purge.is_empty() {

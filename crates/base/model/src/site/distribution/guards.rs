@@ -1,16 +1,13 @@
 //! The settings by which a site keeps some viewers from its content, and the servers behind it.
 
-use std::collections::BTreeSet;
-
 use super::Distribution;
-use crate::behavior::ViewerProtocolPolicy;
 use crate::origin::{Origin, Server};
 use crate::rule::{Conditions, Mode, Rule, ServiceUrl};
 
 impl Rule {
     /// Whether it refuses the requests that it matches, or asks for something first.
     pub fn is_guard(&self) -> bool {
-        let is_error = self.respond.as_ref().is_some_and(|it| it.status >= 400);
+        let is_error = self.respond.as_ref().is_some_and(|it| it.status >= 400 && it.status != 410);
         self.block
             || self.challenge
             || self.auth().is_some()
@@ -29,36 +26,12 @@ impl Distribution {
             })
     }
 
-    /// Its guards and its HTTPS, each as a phrase that says what it covers. None has a secret.
-    pub fn guards(&self) -> BTreeSet<String> {
-        let mut guards = BTreeSet::new();
-        for rule in self.rules.iter().filter(|rule| rule.mode == Mode::Enforce) {
-            let is_guard = rule.is_guard() || rule.rate_limit.is_some();
-            let Some(action) = rule.action().filter(|_| is_guard) else { continue };
-            let requests = match rule.when == Conditions::default() {
-                true => "all requests".to_owned(),
-                false => serde_json::to_string(&rule.when).unwrap_or_default(),
-            };
-            guards.insert(format!("{} for {requests}", action.key()));
-        }
-        for (_, it) in self.behaviors() {
-            let paths = it.path_pattern.as_ref().map_or("*", |pattern| pattern.as_str());
-            let refuses = it.fixed_response.as_ref().is_some_and(|it| it.response_code >= 400);
-            let keys = [
-                ("trusted_key_groups", !it.trusted_key_groups.is_empty()),
-                ("required HTTPS", it.viewer_protocol_policy != ViewerProtocolPolicy::AllowAll),
-                ("fixed_response", refuses),
-                ("functions.viewer_request", it.request_function().is_some()),
-                ("field_level_encryption", it.field_level_encryption.is_some()),
-            ];
-            let set = keys.into_iter().filter(|(_, is_set)| *is_set);
-            guards.extend(set.map(|(key, _)| format!("{key} for {paths}")));
-        }
-        let countries = self.geo_restriction.iter().filter_map(|it| serde_json::to_string(it).ok());
-        guards.extend(countries.map(|it| format!("geo_restriction {it}")));
-        guards.extend((!self.enabled).then(|| "enabled = false".to_owned()));
-        guards.extend(self.orders_certificates().then(|| "ordered certificates".to_owned()));
-        guards
+    /// Whether every viewer must prove something.
+    pub fn admits_no_stranger(&self) -> bool {
+        let is_for_all =
+            |rule: &&Rule| rule.mode == Mode::Enforce && rule.when == Conditions::default();
+        self.rules.iter().filter(is_for_all).any(|rule| rule.block || rule.auth().is_some())
+            || self.behaviors().all(|(_, behavior)| !behavior.trusted_key_groups.is_empty())
     }
 
     /// The servers of its origins, of the targets of their redirects, and of its rules.

@@ -1,34 +1,41 @@
 //! Asks before a file removes a guard that was set in the console, and that its author may not know.
 
 use anyhow::ensure;
-use manage::manual_guards::is_manual;
+use manage::manual_guards::{guards, is_manual};
 use manage::view::Resource;
 use model::Distribution;
-use model::resource::Kind;
+use model::resource::Document;
 use terminal::output::{self, inline};
 
+use super::definitions::Known;
 use super::present::Present;
 use super::{Arguments, DEADLINE, prune};
 use crate::client::Admin;
 
-/// Fails if one of `sites` lacks such a guard, unless the operator agrees.
+/// Fails if one of `sites` or `definitions` lacks such a guard, unless the operator agrees.
 pub(super) async fn confirm(
-    sites: &[Distribution],
-    present: &Present,
+    (sites, present): (&[Distribution], &Present),
+    (definitions, defined): (&[Document], &Known),
     arguments: &Arguments,
     admin: &Admin,
 ) -> anyhow::Result<()> {
+    let sites = sites.iter().filter_map(|site| {
+        let old = present.known.get(&site.name)?.clone();
+        Some((Document::Distribution(old), site.clone().into()))
+    });
+    let others = definitions
+        .iter()
+        .filter_map(|new| Some((defined.documents.get(&new.key())?.clone(), new.clone())));
     let mut lines = Vec::new();
-    for site in sites {
-        let Some(old) = present.known.get(&site.name) else { continue };
-        let lost = &old.guards() - &site.guards();
+    for (old, new) in sites.chain(others) {
+        let lost = &guards(&old) - &guards(&new);
         if lost.is_empty() {
             continue;
         }
-        let target = format!("/v1/resources/{}/{}", Kind::Distribution, site.name);
+        let target = format!("/v1/resources/{}/{}", old.kind(), old.name());
         let Resource { tags, .. } = admin.get(&target, DEADLINE).await?;
         let manual = lost.iter().filter(|guard| is_manual(&tags, guard));
-        lines.extend(manual.map(|guard| format!("  site {}: {}", site.name, inline(guard))));
+        lines.extend(manual.map(|guard| format!("  {}: {}", old.key(), inline(guard))));
     }
     if lines.is_empty() {
         return Ok(());
