@@ -33,14 +33,46 @@ async fn apply_removes_a_guard_that_was_set_by_hand_only_with_yes() -> Result<()
     let edited = json!({
         "name": "shop", "aliases": ["shop.example"], "origin": origin, "rules": [{ "block": true }],
     });
-    for target in ["/v1/distributions/shop", "/v1/resources/site/shop"] {
-        let answer = command(owner.admin, Method::PUT, target, &edited).await?;
+    let wrapped = json!({ "document": edited });
+    for (target, body) in [("/v1/distributions/shop", edited), ("/v1/resources/site/shop", wrapped)]
+    {
+        let answer = command(owner.admin, Method::PUT, target, &body).await?;
         ensure!(answer.status.is_success(), "{:?}", answer.body);
         let refused = owner.run("apply open.toml").await?;
         ensure!(refused.code == 1 && refused.err.contains("block for all requests"), "{refused:?}");
         ensure!(refused.err.contains("--yes") && is_blocked(&stage).await?, "{refused:?}");
         owner.ok("apply open.toml --yes").await?;
         ensure!(!is_blocked(&stage).await?);
+    }
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn apply_admits_nobody_again_who_was_locked_out_by_hand() -> Result<()> {
+    let stage = stage().await?;
+    let owner = Operator::at(&stage, NODE);
+    let password = |hash: &str| format!("[[distribution.rules]]\nbasic_auth.users.a = '{hash}'");
+    let leaked = password("{SHA}UWuXg/ylF+7L0dBk2i0WUxCxl1k=");
+    let allow =
+        |list| format!("[[distribution.rules]]\nwhen.address = {list}\nallow = true\n{BLOCK}");
+    let set = |list| format!("[[address_set]]\nname = 'bad'\naddresses = {list}");
+    let (one, both) = ("['192.0.2.1']", "['192.0.2.1', '192.0.2.2']");
+    for (in_file, by_hand) in [
+        (leaked, password("{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=")),
+        (allow(both), allow(one)),
+        (set(one), set(both)),
+    ] {
+        owner.write("shop.toml", site(&stage, "shop", &in_file))?;
+        owner.ok("apply shop.toml").await?;
+        let text = json!({ "toml": site(&stage, "shop", &by_hand) });
+        let plan = command(owner.admin, Method::POST, "/v1/site-file/check", &text).await?;
+        let plan: serde_json::Value = serde_json::from_slice(&plan.body)?;
+        let changes = json!({ "changes": [plan["changes"][0]["change"]] });
+        let answer = command(owner.admin, Method::POST, "/v1/resources", &changes).await?;
+        ensure!(answer.status.is_success(), "{plan}: {:?}", answer.body);
+        let refused = owner.run("apply shop.toml").await?;
+        ensure!(refused.code == 1 && refused.err.contains("--yes"), "{by_hand}: {refused:?}");
+        owner.ok("apply shop.toml --yes").await?;
     }
     stage.end().await
 }
@@ -80,5 +112,41 @@ async fn block_of_countries_closes_at_an_edge_that_knows_none() -> Result<()> {
     let closed = page(&stage, "shop", "/films/a").await?;
     ensure!(closed.starts_with("503") && closed.contains("countries_file"), "{closed}");
     ensure!(page(&stage, "shop", "/a").await?.starts_with("/a"));
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn function_leads_past_no_other_function_and_to_no_guarded_server() -> Result<()> {
+    let stage = stage().await?;
+    let owner = Operator::at(&stage, NODE);
+    let (host, port) = (stage.origin.address.ip(), stage.origin.address.port());
+    let server =
+        format!("domainName: '{host}', customOriginConfig: {{ port: {port}, protocol: 'http' }}");
+    for (name, code) in [
+        ("strip", "event.request.uri = event.request.uri.replace('/en', '');".to_owned()),
+        ("gate", "return { statusCode: 401, body: '401' };".to_owned()),
+        ("route", format!("cf.updateRequestOrigin({{ {server} }});")),
+    ] {
+        let code = format!("function handler(event) {{ {code} return event.request; }}");
+        owner.write(&format!("{name}.js"), format!("import cf from 'cloudfront';\n{code}"))?;
+        owner.ok(&format!("function put {name}.js")).await?;
+        owner.ok(&format!("function publish {name}")).await?;
+    }
+    let keys = "[distribution.default_cache_behavior]\nfunctions.viewer_request = 'strip'\n\
+        [[distribution.cache_behaviors]]\npath_pattern = '/staff/*'\nfunctions.viewer_request = 'gate'";
+    owner.write("shop.toml", site(&stage, "shop", keys))?;
+    owner.ok("apply shop.toml").await?;
+    ensure!(page(&stage, "shop", "/en/a").await?.starts_with("/a"));
+    ensure!(page(&stage, "shop", "/en/staff/a").await?.starts_with("401"));
+
+    let blog = "[[site]]\nname = 'blog'\ndomains = ['blog.example']\norigin = 'http://127.0.0.1:1'\n\
+        default_cache_behavior.functions.viewer_request = 'route'";
+    owner.write("blog.toml", blog)?;
+    owner.ok("apply blog.toml").await?;
+    ensure!(page(&stage, "blog", "/b").await?.starts_with("/b"));
+    owner.write("shop.toml", site(&stage, "shop", BLOCK))?;
+    owner.ok("apply shop.toml").await?;
+    let refused = page(&stage, "blog", "/c").await?;
+    ensure!(refused.starts_with("502") && refused.contains("another site guards"), "{refused}");
     stage.end().await
 }

@@ -6,15 +6,17 @@ mod signatures;
 pub(crate) mod signed;
 
 use caching::{CDN_LOOP, Expectation};
-use model::CacheBehavior;
+use http::StatusCode;
 use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
+use model::{CacheBehavior, Origin};
 use policy::{Denied, Scheme};
 use ports::Account;
+use ports::resolved::{Detour, Resolved};
 use serve::{World, origin};
 
 use crate::Edge;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::ViewerRequest;
 
 pub(crate) use signatures::Signatures;
@@ -128,11 +130,30 @@ pub(crate) fn redirect_to_https(request: &ViewerRequest) -> Result<(), Refusal> 
 pub(crate) fn protect_password(edge: &Edge, request: &ViewerRequest) -> Result<(), Refusal> {
     let host = request.resolved.requested_url.host.as_str();
     let has_https = || edge.ports.certificates.as_ref().is_some_and(|it| it.cover(host));
+    // A proxy that is not trusted would get the same redirect again.
+    let forwarded = request.headers.get(http::HeaderName::from_static("x-forwarded-proto"));
+    let is_proxied = forwarded.is_some_and(|it| it == "https");
     // Such a request does not leave the viewer's machine, and `serve` certifies that name itself.
-    match request.scheme == Scheme::Http && host != "localhost" && has_https() {
+    match request.scheme == Scheme::Http && host != "localhost" && has_https() && !is_proxied {
         true => Err(Refusal::Denied(Denied::Redirect(policy::redirect_status(&request.method)))),
         false => Ok(()),
     }
+}
+
+/// A function may not send a request to a server that only another site names, and guards.
+pub(crate) fn chosen_origin(world: &World, resolved: &Resolved) -> Result<(), Refusal> {
+    if !resolved.detour().is_some_and(Detour::has_origin) {
+        return Ok(());
+    }
+    let (state, target) = (world.ledger.state(), resolved.target());
+    let stored = state.distribution(&resolved.distribution.name);
+    let is_named = |server: &_| stored.is_some_and(|it| it.contacted_servers().contains(server));
+    let mut servers = target.origin().into_iter().flat_map(Origin::servers);
+    if servers.any(|it| state.is_guarded(&it) && !is_named(&it)) {
+        let reason = "another site guards the origin that a function chose: list it in origins";
+        return Err(RuleAnswer::new(StatusCode::BAD_GATEWAY, "guarded-origin", reason).into());
+    }
+    Ok(())
 }
 
 /// Checks the request once its origin and path are final: a signed origin allows fewer methods, and

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::header::{HOST, MAX_FORWARDS};
-use http::{HeaderValue, Method};
+use http::{HeaderValue, Method, StatusCode};
 use model::{Attributes, Authority, Distribution, Host, Path, Tier};
 use policy::TlsTerms;
 use ports::Account;
@@ -11,7 +11,7 @@ use ports::resolved::Resolved;
 use serve::{Consistency, Request, Response, World};
 use wire::exchange::internal::remove_internal;
 
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, RuleAnswer};
 use crate::request::{Io, Kind, SentUrl, ViewerRequest};
 use crate::{Edge, acme};
 
@@ -65,10 +65,14 @@ pub(crate) fn describe(
     if edge.rehearsals.has_any() && kind != Kind::Fragment {
         account.observation = edge.rehearsals.observe(world, &host, &request);
     }
-    let is_open =
-        |(alias, _): &(&Host, _)| !state.first_site_bypasses_guards() || alias.as_str() != "*";
-    let found = exact.or_else(|| state.alias_for(&host)).filter(is_open);
-    let resolved = resolve(found, &host, path, page, account)?;
+    let resolved = resolve(exact.or_else(|| state.alias_for(&host)), &host, path, page, account)?;
+    if state.first_site_bypasses_guards()
+        && state.alias_for(&host).is_some_and(|(alias, _)| alias.as_str() == "*")
+    {
+        let reason = "another site guards this origin: ask for its domain, or give this site one";
+        let status = StatusCode::MISDIRECTED_REQUEST;
+        return Err(RuleAnswer::new(status, "guarded-origin", reason).into());
+    }
     Ok(Described::Request(Box::new(ViewerRequest {
         kind,
         allowed_io: Io::ALL,

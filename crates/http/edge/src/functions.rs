@@ -24,7 +24,7 @@ use wire::exchange::internal::remove_internal;
 
 use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
-use crate::{Edge, headers};
+use crate::{Edge, access, headers};
 
 /// The detail of a response that a function has written itself.
 const GENERATED: &str = "FunctionGeneratedResponse";
@@ -38,10 +38,23 @@ pub(crate) async fn on_request(
 ) -> Result<Option<Response>, Refusal> {
     let own = request.behavior().request_function().cloned();
     if !request.other_behaviors.is_empty() {
-        return Box::pin(guards::run_all(edge, own, request, account)).await;
+        return Box::pin(guards::run_all(edge, own, &[], request, account)).await;
     }
     let Some(name) = own else { return Ok(None) };
     run(edge, name, request, account).await
+}
+
+/// Runs the functions of the other behaviors from `first` on, which may refuse the viewer.
+pub(crate) async fn ask_others(
+    edge: &Arc<Edge>,
+    first: usize,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<Response>, Refusal> {
+    let others = request.others().take(first).map(|(_, behavior)| behavior);
+    let asked = others.chain([request.behavior()]).filter_map(|it| it.request_function().cloned());
+    let asked = Vec::from_iter(asked);
+    guards::run_all(edge, None, &asked, request, account).await
 }
 
 async fn run(
@@ -67,6 +80,7 @@ async fn run(
             if path != request.resolved.requested_url.path || origin.is_some() {
                 request.resolved = rewritten(&request.resolved, path, origin).map_err(flawed)?;
                 account.note(&request.resolved);
+                access::chosen_origin(&edge.world, &request.resolved)?;
             }
             account.explain(|| {
                 format!("{} goes on with {}", input.name, request.resolved.requested_url.path)

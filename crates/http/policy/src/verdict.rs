@@ -71,7 +71,6 @@ pub fn https_url(host: &Host, port: u16, path: &Path) -> String {
 
 /// The status of a redirect. A client may change other methods than GET and HEAD into GET when it
 /// follows a 301; a 307 forbids that (RFC 9110 §15.4.8).
-/// The status of a redirect to HTTPS that keeps `method`.
 pub fn redirect_status(method: &Method) -> StatusCode {
     match *method == Method::GET || *method == Method::HEAD {
         true => StatusCode::MOVED_PERMANENTLY,

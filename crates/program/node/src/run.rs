@@ -75,7 +75,8 @@ async fn start(
 
     let foundation = Foundation::lay(&config).await?;
     let entrance = join::Entrance::of(&config, &foundation).await?;
-    let services = Services::begin(&config, &foundation, countries.clone(), admin, &doors).await?;
+    let tls = doors.https_port().zip(doors.certificates.clone());
+    let services = Services::begin(&config, &foundation, countries.clone(), admin, tls).await?;
 
     // All are boxed: tokio compiles its task again for each type of future.
     let mut tasks = JoinSet::new();

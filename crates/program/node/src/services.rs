@@ -147,7 +147,7 @@ impl Services {
         foundation: &Foundation,
         countries: Arc<Atlas>,
         admin: SocketAddr,
-        doors: &crate::listeners::viewers::Doors,
+        https: Option<(u16, Arc<gateway::Certificates>)>,
     ) -> anyhow::Result<Services> {
         let viewers = config.viewer_settings(files::fit(config.limits).connections);
         let gossip = Arc::new(gossip(config, foundation).await?);
@@ -170,7 +170,7 @@ impl Services {
             name: foundation.me.name.clone(),
             region: foundation.me.region.clone(),
             tiers: foundation.me.tiers,
-            https_port: doors.https_port().unwrap_or(443),
+            https_port: https.as_ref().map_or(443, |(port, _)| *port),
             host: Arc::new(Machine),
             store: store.clone(),
             peers: Arc::new(Exchange {
@@ -195,7 +195,7 @@ impl Services {
         cache_port.connect(&world);
         let edge_ports = edge::Ports {
             countries: countries.clone(),
-            certificates: doors.certificates.clone().map(|it| it as _),
+            certificates: https.map(|(_, certificates)| certificates as _),
             site_keys: Arc::new(keys::SiteKeys),
             authenticator: Some(Arc::new(Authenticator::default())),
             functions: Some(journal.functions.clone()),

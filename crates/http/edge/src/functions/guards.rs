@@ -29,17 +29,19 @@ enum Verdict {
     Rewrites(Resolved),
 }
 
-/// Runs each function once, and last the request's `own`. Returns the response, if one answers.
+/// Runs each function once that was not `asked` yet, and last the request's `own`. Returns the
+/// response, if one answers.
 pub(super) async fn run_all(
     edge: &Arc<Edge>,
     own: Option<DefinitionName>,
+    asked: &[DefinitionName],
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
     let mut guards: Vec<(DefinitionName, OtherBehavior)> = Vec::new();
     for (other, behavior) in request.others() {
-        let is_new =
-            |name: &&_| Some(*name) != own.as_ref() && guards.iter().all(|it| it.0 != **name);
+        let known = || own.iter().chain(asked).chain(guards.iter().map(|it| &it.0));
+        let is_new = |name: &&_| known().all(|it| it != *name);
         let name = behavior.request_function().filter(is_new).cloned();
         guards.extend(name.map(|name| (name, other.clone())));
     }

@@ -196,17 +196,25 @@ pub(super) fn names_function(request: &ViewerRequest) -> bool {
 
 pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let call = async move {
-        match functions::on_request(cx.edge, cx.request, cx.account).await {
-            Ok(None) => NEXT,
-            Ok(Some(response)) => {
-                // No function gets what another has written.
-                cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
-                Flow::Break(Decision::Answer(Box::new(response)))
-            }
-            Err(refusal) => refuse(refusal),
-        }
+        let answer = functions::on_request(cx.edge, cx.request, cx.account).await;
+        after_function(cx, answer)
     };
     call.boxed()
+}
+
+pub(super) fn after_function(
+    cx: &mut Context<'_>,
+    answer: Result<Option<Response>, Refusal>,
+) -> Flow {
+    match answer {
+        Ok(None) => NEXT,
+        Ok(Some(response)) => {
+            // No function gets what another has written.
+            cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
+            Flow::Break(Decision::Answer(Box::new(response)))
+        }
+        Err(refusal) => refuse(refusal),
+    }
 }
 
 pub(super) fn folder(cx: &mut Context<'_>) -> Flow {

@@ -10,6 +10,7 @@ use policy::{OtherBehavior, Relation};
 use ports::resolved::Resolved;
 
 use super::{Context, Flow, actions};
+use crate::functions;
 use crate::request::ViewerRequest;
 use crate::rules::{self, Rules};
 
@@ -34,7 +35,8 @@ pub(super) fn remember(cx: &mut Context<'_>) -> Flow {
 pub(super) fn is_due(cx: &mut Context<'_>) -> bool {
     let Some(before) = &cx.progress.before_function else { return false };
     let Resolved { distribution: site, requested_url, .. } = &cx.request.resolved;
-    if requested_url.path.without_query() == before.resolved.requested_url.path.without_query() {
+    // The guards of the viewer's path hold for these spellings.
+    if policy::is_same_page(&requested_url.path, &before.resolved.requested_url.path) {
         return false;
     }
     let servers = |behavior| site.origins_of(behavior).flat_map(Origin::servers);
@@ -49,9 +51,12 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
         let Some(before) = cx.progress.before_function.take() else { return Flow::Continue(()) };
         let applied = cx.request.rule_effects.as_ref().map_or(0, |it| it.applied.len());
         let changed = mem::replace(&mut cx.request.headers, before.headers);
+        // A redirect to HTTPS is for the viewer's URL.
+        cx.account.note_path(&before.resolved);
         let verdict = admit(cx, &before.resolved).await;
         let sent = mem::replace(&mut cx.request.headers, changed);
         verdict?;
+        cx.account.note_path(&cx.request.resolved);
         if sent.metadata.is_admitted {
             policy::access::hide_cookies(&mut cx.request.headers);
             cx.request.headers.metadata.is_admitted = true;
@@ -69,6 +74,7 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
     // In CloudFront, only the behavior of the viewer's path counts.
     let has_behaviors = !cx.request.site().cloudfront_statuses;
+    let others = cx.request.other_behaviors.len();
     if has_behaviors {
         add_behaviors(cx.request);
     }
@@ -87,7 +93,9 @@ async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
     if cx.request.resolved.guards().iter().any(is_new) {
         actions::signature(cx)?;
     }
-    actions::fixed_response(cx)
+    actions::fixed_response(cx)?;
+    let answer = functions::ask_others(cx.edge, others, cx.request, cx.account).await;
+    actions::after_function(cx, answer)
 }
 
 /// Adds those of the new path. The default behavior may not be meant for rewritten paths at all.

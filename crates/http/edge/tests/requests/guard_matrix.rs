@@ -176,6 +176,8 @@ fn add_first_site(lab: &Lab) {
     let mut first = model::Distribution::of_origin("site".parse().unwrap(), "http://a").unwrap();
     let id = first.origins[0].id.clone();
     first.origins[0] = model::Origin { id, ..shop.origins[0].clone() };
+    let unrelated = serde_json::json!([{ "when": { "path": "/.git/*" }, "block": true }]);
+    first.rules = serde_json::from_value(unrelated).unwrap();
     lab.log(control::Command::PutDistribution(first));
     lab.catch_up_all();
 }

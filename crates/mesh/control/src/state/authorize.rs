@@ -246,7 +246,7 @@ impl State {
     /// Through a server that only nodes reach, a site could read what another one guards.
     fn new_private_server(&self, token: &Token, site: &Distribution) -> Option<&'static str> {
         let own = || self.distributions().filter(|it| token.covers(it.name.as_str()));
-        let is_closed = |server: &Server| server.is_private() || self.is_guarded(server);
+        let is_closed = |server: &Server| server.is_private() || self.may_be_guarded(server);
         let is_new = |server: &Server| own().all(|it| !it.contacted_servers().contains(server));
         // The loopback of another node is another server.
         let is_moved = |origin: &&Origin| {

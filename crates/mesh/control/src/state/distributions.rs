@@ -39,16 +39,24 @@ impl State {
         &self.distributions.shares
     }
 
-    /// Whether the site that answers for all other hosts is that of `shoal serve`, and has no guard,
-    /// although another site guards its origin.
+    /// Whether the site that answers for all other hosts is that of `shoal serve`, and admits
+    /// strangers, although another site guards its origin.
     #[inline]
     pub fn first_site_bypasses_guards(&self) -> bool {
         self.distributions.first_site_bypasses_guards
     }
 
     /// Whether a site that restricts its viewers has an origin at `server`.
-    pub(super) fn is_guarded(&self, server: &Server) -> bool {
+    pub fn is_guarded(&self, server: &Server) -> bool {
         self.distributions.guarded.contains_key(server)
+    }
+
+    /// Whether `server` has the unusual port of such an origin with a private address, for which any
+    /// DNS name may stand.
+    pub(super) fn may_be_guarded(&self, server: &Server) -> bool {
+        let later = server.first_with_port().map(|first| self.distributions.guarded.range(first..));
+        let mut alike = later.into_iter().flatten().take_while(|it| it.0.port() == server.port());
+        self.is_guarded(server) || alike.any(|it| it.0.is_private())
     }
 
     /// Whether an alias is a subdomain of `name`, at any depth.
@@ -159,10 +167,11 @@ impl Distributions {
 
     fn judge_first_site(&mut self) {
         self.first_site_bypasses_guards = self.with_alias("*").is_some_and(|(_, site)| {
-            let mut servers = site.origins.iter().flat_map(Origin::servers);
+            let own = |server: &Server| guarded_servers(site).filter(|it| it == server).count();
+            let is_guarded = |server| self.guarded.get(&server) > Some(&own(&server));
             site.name.as_str() == FIRST_SITE
-                && !site.restricts_viewers()
-                && servers.any(|server| self.guarded.contains_key(&server))
+                && !site.admits_no_stranger()
+                && site.origins.iter().flat_map(Origin::servers).any(is_guarded)
         });
     }
 }

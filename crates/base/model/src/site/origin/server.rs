@@ -7,8 +7,8 @@ use super::Origin;
 /// A host with a port. All names of the loopback are one host.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Server {
-    host: String,
     port: u16,
+    host: String,
 }
 
 impl Server {
@@ -18,6 +18,16 @@ impl Server {
             || host.ends_with(".localhost")
             || host.parse::<IpAddr>().is_ok_and(|it| it.to_canonical().is_loopback());
         Server { host: if is_loopback { "localhost".to_owned() } else { host }, port }
+    }
+
+    /// The first of all servers with its port, unless that is one of the web's own.
+    pub fn first_with_port(&self) -> Option<Server> {
+        (![80, 443].contains(&self.port)).then(|| Server { port: self.port, host: String::new() })
+    }
+
+    /// Its port.
+    pub fn port(&self) -> u16 {
+        self.port
     }
 
     /// Whether its host is an address that is not public. Resolvers also read `127.1` and

@@ -100,10 +100,10 @@ impl RuleList {
 
 /// Whether clients send this header by themselves, so that no origin takes it for the edge's word.
 fn is_standard(name: &FieldName) -> bool {
-    let name = name.as_str();
-    ["accept", "content-", "if-", "sec-"].iter().any(|start| name.starts_with(start))
-        || matches!(name, "authorization" | "cache-control" | "cookie" | "origin" | "pragma")
-        || matches!(name, "range" | "referer" | "save-data" | "user-agent" | "x-requested-with")
+    let standard = "accept accept-encoding accept-language authorization cache-control \
+        content-type cookie if-match if-modified-since if-none-match if-range if-unmodified-since \
+        origin pragma range referer save-data user-agent x-requested-with";
+    standard.split(' ').any(|it| it == name.as_str()) || name.as_str().starts_with("sec-")
 }
 
 impl Bits {

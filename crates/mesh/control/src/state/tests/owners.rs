@@ -35,7 +35,7 @@ pub(super) fn site_with(name: &str, mut keys: Value) -> Change {
         keys["aliases"] = json!([format!("{name}.test")]);
     }
     if keys.get("origins").is_none() {
-        keys["origin"] = "http://app".into();
+        keys["origin"] = format!("http://app-{name}").into();
     }
     Change::put(document(Kind::Distribution, keys))
 }

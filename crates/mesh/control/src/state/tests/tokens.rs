@@ -53,14 +53,16 @@ fn two_sites() -> Log {
 fn token_for_one_site_takes_nothing_of_the_others() {
     let (mut log, shop) = (two_sites(), token("t", Right::Admin, Some(&["shop", "new"])));
     let staff = json!({ "origin": "http://staff.lan", "rules": [{ "block": true }] });
-    log.apply(vec![with("staff", staff)]).unwrap();
+    let wiki = json!({ "origin": "http://localhost:3000", "rules": [{ "block": true }] });
+    log.apply(vec![with("staff", staff), with("wiki", wiki)]).unwrap();
     let redirects = json!({ "domain_name": "app", "follow_redirects": ["127.0.0.1:9000"] });
     let auth = json!({ "forward_auth": { "url": "http://192.168.0.7/" } });
     let access = json!({ "kind": "s3", "region": "eu", "credentials": "env" });
     let bucket = json!({ "origins": [{ "domain_name": "blog.s3", "access": access }] });
     let later = Token { expires: None, ..token("u", Right::Read, Some(&["shop"])) };
+    let at = |name, alias| with(name, json!({ "aliases": [alias] }));
     for (changes, expect) in [
-        (vec![site("shop", "other.test"), site("new", "*.new.test")], ""),
+        (vec![at("shop", "other.test"), at("new", "*.new.test")], ""),
         (vec![trusting("shop", &["shared"]), public_key("own")], ""),
         (vec![trusting("shop", &["g"]), group("g", "k"), public_key("k")], ""),
         (vec![Change::put(token("u", Right::Purge, Some(&["shop"])))], ""),
@@ -82,6 +84,8 @@ fn token_for_one_site_takes_nothing_of_the_others() {
         (vec![with("shop", json!({ "origin": "http://10.0.0.7" }))], "a private address"),
         (vec![with("shop", json!({ "origin": "http://[fd00::7]" }))], "a private address"),
         (vec![with("shop", json!({ "origin": "http://staff.lan" }))], "another site's guarded"),
+        (vec![with("shop", json!({ "origin": "http://a.example.org:3000" }))], "another site's"),
+        (vec![with("shop", json!({ "origin": "http://a.example.org:3001" }))], ""),
         (vec![with("shop", json!({ "origins": [redirects] }))], "a private address"),
         (vec![with("shop", json!({ "rules": [auth] }))], "a private address"),
         (vec![with("shop", bucket)], "an origin with `access`"),
