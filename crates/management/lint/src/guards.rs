@@ -17,13 +17,17 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             warnings.add_exposure(format!("rules[{at}].allow"), message.to_owned());
         }
         let protects = rule.is_guard() || rule.bypass_cache || rule.rate_limit.is_some();
-        for path in rule.when.path.iter().map(|it| it.canonical()).filter(|_| protects) {
+        let exceptions = rule.when.not.iter().flat_map(|it| &it.path).filter(|_| rule.allow);
+        let paths = rule.when.path.iter().filter(|_| protects).chain(exceptions);
+        for path in paths.map(|it| it.canonical()) {
             let placeholder = named_segment(path).map(|name| {
-                format!("{name} matches only that text, so the rule protects nothing: write *")
+                format!("{name} matches only that text, so the rule protects nothing: write *, or use path_regex")
             });
-            // Of a block, `/.*` is meant for hidden files.
-            let regex = (path.ends_with('$') || path.ends_with("/.*") && rule.auth().is_some())
-                .then(|| "is no regular expression: write *, or use path_regex".to_owned());
+            // `/.*` and `/*/.*` are meant for hidden files.
+            let before = path.strip_suffix('$').unwrap_or(path).strip_suffix("/.*");
+            let regex = before.filter(|it| !it.is_empty() && !it.ends_with('*'));
+            let regex =
+                regex.map(|_| "is no regular expression: write *, or use path_regex".into());
             if let Some(message) = placeholder.or(regex).or_else(|| invisible_character(path)) {
                 warnings.add_exposure(format!("rules[{at}].when.path"), message);
             }
@@ -42,7 +46,7 @@ mod tests {
         let block = |path| format!("[[rules]]\nwhen.path = '{path}'\nblock = true");
         let allow = "[[rules]]\nwhen.address = '192.0.2.0/24'\nallow = true";
         let refuse = |when| format!("[[rules]]\n{when}\nblock = true");
-        let jwt = "[[rules]]\njwt = { jwks_url = 'https://sso.example/keys', audience = 'a' }";
+        let jwt = "[[rules]]\njwt = { jwks_url = 'https://sso.example/keys', algorithm = 'RS256' }";
         let fixed =
             "[[cache_behaviors]]\npath_pattern = '/u/:id/*'\nfixed_response.response_code = 403";
         let key = "default_cache_behavior.cache_policy.query_strings.whitelist = ['id,page']";
@@ -54,7 +58,12 @@ mod tests {
             (block("/users/:id.json"), Some("rules[0].when.path")),
             (block("/admin/.*$"), Some("rules[0].when.path")),
             (block("/wiki/Special:Users"), None),
+            (block("/users/[id]/admin"), Some("rules[0].when.path")),
+            (block("/admin/.*"), Some("rules[0].when.path")),
             (block("/.*"), None),
+            (block("/<script*"), None),
+            (block("/share/c$"), None),
+            (refuse("when.header.user-agent = 'node'"), None),
             (refuse("when.host = 'b.example'"), Some("rules[0].when.host")),
             (refuse("when.host = ['a.example', 'b.example']"), None),
             (refuse("when.header.user-agent = 'GPTBot'"), Some("rules[0].when.header")),

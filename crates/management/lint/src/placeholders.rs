@@ -54,10 +54,11 @@ fn in_target(target: &Target) -> Option<String> {
     found.map(message).or_else(|| in_text(text))
 }
 
-/// The first segment such as `:id`, `{id}` or `<id>`.
+/// The first segment such as `:id`, `{id}`, `<id>` or `[id]`.
 pub(crate) fn named_segment(path: &str) -> Option<&str> {
+    let marks = [(":", ""), ("{", "}"), ("%7B", "%7D"), ("<", ">"), ("%3C", "%3E"), ("[", "]")];
     path.split(['/', '?']).find(|segment| {
-        let name = [":", "{", "%7B", "<", "%3C"].iter().find_map(|it| segment.strip_prefix(it));
+        let name = marks.iter().find_map(|it| segment.strip_prefix(it.0)?.strip_suffix(it.1));
         name.is_some_and(|name| name.starts_with(char::is_alphabetic))
     })
 }

@@ -90,7 +90,7 @@ fn misspelled(site: &Distribution, given: &str) -> Option<(&'static str, String)
         let meant = meant.trim_start_matches('~').replace(".*", "*");
         let start = if meant.starts_with('.') { "*" } else { "" };
         Some(("patterns are not regular expressions", format!("{start}{meant}")))
-    } else if let Some(name) = named_segment(given) {
+    } else if let Some(name) = named_segment(given).filter(|it| !it.starts_with('[')) {
         Some(("patterns have no placeholders", given.replace(name, "*")))
     } else if given.split('/').any(|segment| segment == "." || segment == "..") {
         Some(("paths are compared without dot segments", without_dot_segments(given)))

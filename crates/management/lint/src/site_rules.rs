@@ -131,7 +131,10 @@ fn check_user_agents(rule: &Rule, at: usize, warnings: &mut Warnings) {
         let message =
             format!("matches only a User-Agent that is exactly {name:?}: write \"*{name}*\"");
         let is_negated = rule.when.header.iter().all(|(_, it)| !it.0.contains(name));
-        let is_open = is_enforced_guard(rule) && !is_negated;
+        // Some programs send only their name, but no crawler does.
+        let is_crawler =
+            ["bot", "crawl", "spider"].iter().any(|it| name.to_lowercase().contains(it));
+        let is_open = is_enforced_guard(rule) && !is_negated && is_crawler;
         warnings.add_as(is_open, format!("rules[{at}].when.header"), message);
     }
 }

@@ -103,7 +103,7 @@ mod tests {
             (respond("ref ${request_id}"), Some("rules[0].respond.body: ${request_id} stays")),
             (respond("<script>`${price}`</script> for $5"), None),
             (block(json!({ "header": { "x-key": "${SECRET}" } })), Some("${…} stays")),
-            (block(json!({ "path": "/admin\u{200b}" })), Some("U+200B")),
+            (block(json!({ "query": { "a": "admin\u{200b}" } })), Some("U+200B")),
             (block(json!({ "header": { "user-agent": "GPTBot" } })), Some("write \"*GPTBot*\"")),
             (block(json!({ "header": { "user-agent": ["*GPTBot*", "", "curl/8.5.0"] } })), None),
             (json!({ "origin": "app/$host" }), Some("origin_path: $host stays")),
