@@ -74,7 +74,10 @@ impl Session {
         let versions = self.versions(&state, key.clone())?;
         let current = versions.current();
         let target = to.map_or_else(|| versions.before(current), |number| versions.get(number))?;
-        let change = write_again(&state, &key, target, if_version)?;
+        let mut change = write_again(&state, &key, target, if_version)?;
+        if let Change::Put { document, tags, .. } = &mut change {
+            *tags = crate::manual_guards::tags(&state, document, tags.take());
+        }
         let options = write_options(&query, &purge)?;
         let (from, to, differences) = (current.number, target.number, compare(current, target)?);
         let result =

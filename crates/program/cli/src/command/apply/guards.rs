@@ -41,9 +41,10 @@ pub(super) async fn confirm(
         return Ok(());
     }
     output::note("set in the console or the API, but not in the files, and to be removed:");
-    lines.into_iter().for_each(output::note);
+    lines.iter().for_each(output::note);
+    let is_preview = arguments.dry_run && arguments.strict.check(&lines).is_ok();
     ensure!(
-        arguments.dry_run || arguments.yes || prune::ask("Remove these?")? == Some(true),
+        is_preview || arguments.yes || prune::ask("Remove these?")? == Some(true),
         "nothing was written: copy them from `shoal get sites` into the files, or add --yes"
     );
     Ok(())
