@@ -122,9 +122,11 @@ async fn function_leads_past_no_other_function_and_to_no_guarded_server() -> Res
     let (host, port) = (stage.origin.address.ip(), stage.origin.address.port());
     let server =
         format!("domainName: '{host}', customOriginConfig: {{ port: {port}, protocol: 'http' }}");
+    let back = "{ value: '/en' + event.request.uri }";
     for (name, code) in [
         ("strip", "event.request.uri = event.request.uri.replace('/en', '');".to_owned()),
         ("gate", "return { statusCode: 401, body: '401' };".to_owned()),
+        ("clean", format!("return {{ statusCode: 301, headers: {{ location: {back} }} }};")),
         ("route", format!("cf.updateRequestOrigin({{ {server} }});")),
     ] {
         let code = format!("function handler(event) {{ {code} return event.request; }}");
@@ -133,10 +135,12 @@ async fn function_leads_past_no_other_function_and_to_no_guarded_server() -> Res
         owner.ok(&format!("function publish {name}")).await?;
     }
     let keys = "[distribution.default_cache_behavior]\nfunctions.viewer_request = 'strip'\n\
-        [[distribution.cache_behaviors]]\npath_pattern = '/staff/*'\nfunctions.viewer_request = 'gate'";
+        [[distribution.cache_behaviors]]\npath_pattern = '/staff/*'\nfunctions.viewer_request = 'gate'\n\
+        [[distribution.cache_behaviors]]\npath_pattern = '/docs/*'\nfunctions.viewer_request = 'clean'";
     owner.write("shop.toml", site(&stage, "shop", keys))?;
     owner.ok("apply shop.toml").await?;
     ensure!(page(&stage, "shop", "/en/a").await?.starts_with("/a"));
+    ensure!(page(&stage, "shop", "/en/docs/a").await?.starts_with("/docs/a"));
     ensure!(page(&stage, "shop", "/en/staff/a").await?.starts_with("401"));
 
     let blog = "[[site]]\nname = 'blog'\ndomains = ['blog.example']\norigin = 'http://127.0.0.1:1'\n\

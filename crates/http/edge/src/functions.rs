@@ -22,6 +22,8 @@ use serve::cache_status;
 use serve::{Response, World};
 use wire::exchange::internal::remove_internal;
 
+pub(crate) use guards::refusal_after_rewrite;
+
 use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
 use crate::{Edge, access, headers};
@@ -38,23 +40,10 @@ pub(crate) async fn on_request(
 ) -> Result<Option<Response>, Refusal> {
     let own = request.behavior().request_function().cloned();
     if !request.other_behaviors.is_empty() {
-        return Box::pin(guards::run_all(edge, own, &[], request, account)).await;
+        return Box::pin(guards::run_all(edge, own, request, account)).await;
     }
     let Some(name) = own else { return Ok(None) };
     run(edge, name, request, account).await
-}
-
-/// Runs the functions of the other behaviors from `first` on, which may refuse the viewer.
-pub(crate) async fn ask_others(
-    edge: &Arc<Edge>,
-    first: usize,
-    request: &mut ViewerRequest,
-    account: &mut Account,
-) -> Result<Option<Response>, Refusal> {
-    let others = request.others().take(first).map(|(_, behavior)| behavior);
-    let asked = others.chain([request.behavior()]).filter_map(|it| it.request_function().cloned());
-    let asked = Vec::from_iter(asked);
-    guards::run_all(edge, None, &asked, request, account).await
 }
 
 async fn run(

@@ -29,19 +29,17 @@ enum Verdict {
     Rewrites(Resolved),
 }
 
-/// Runs each function once that was not `asked` yet, and last the request's `own`. Returns the
-/// response, if one answers.
+/// Runs each function once, and last the request's `own`. Returns the response, if one answers.
 pub(super) async fn run_all(
     edge: &Arc<Edge>,
     own: Option<DefinitionName>,
-    asked: &[DefinitionName],
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
     let mut guards: Vec<(DefinitionName, OtherBehavior)> = Vec::new();
     for (other, behavior) in request.others() {
-        let known = || own.iter().chain(asked).chain(guards.iter().map(|it| &it.0));
-        let is_new = |name: &&_| known().all(|it| it != *name);
+        let is_new =
+            |name: &&_| Some(*name) != own.as_ref() && guards.iter().all(|it| it.0 != **name);
         let name = behavior.request_function().filter(is_new).cloned();
         guards.extend(name.map(|name| (name, other.clone())));
     }
@@ -71,6 +69,37 @@ pub(super) async fn run_all(
     let earlier = Vec::from_iter(resolved.earlier_paths().cloned());
     request.resolved = resolved.rewritten_from(&before).with_other_urls(earlier);
     account.note(&request.resolved);
+    Ok(None)
+}
+
+/// Runs the functions of the behaviors of the path to which a function has rewritten the `viewers`.
+/// Returns the response of one that refuses. The default behavior's redirects are for pages.
+pub(crate) async fn refusal_after_rewrite(
+    edge: &Arc<Edge>,
+    (behaviors, viewers): (&[OtherBehavior], &Path),
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<Response>, Refusal> {
+    let rewritten = request.resolved.clone();
+    for other in behaviors {
+        let name = rewritten.distribution.behavior_at(other.place).request_function();
+        let Some(name) = name.filter(|it| Some(*it) != rewritten.behavior().request_function())
+        else {
+            continue;
+        };
+        let verdict = ask(edge, name, other, request, account).await;
+        request.resolved = rewritten.clone();
+        account.note(&rewritten);
+        let Verdict::Answers(mut response) = verdict? else { continue };
+        let status = response.status;
+        let location = response.headers.unpacked().get(LOCATION).and_then(|it| it.to_str().ok());
+        let path = location.and_then(|it| it.split('?').next());
+        let leads_back = path.is_some_and(|it| it.ends_with(viewers.without_query()));
+        if status.as_u16() >= 400 || other.place.is_some() && !leads_back {
+            return Ok(Some(response));
+        }
+        account.detail = None;
+    }
     Ok(None)
 }
 

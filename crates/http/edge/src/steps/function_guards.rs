@@ -74,10 +74,9 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
     // In CloudFront, only the behavior of the viewer's path counts.
     let has_behaviors = !cx.request.site().cloudfront_statuses;
-    let others = cx.request.other_behaviors.len();
-    if has_behaviors {
-        add_behaviors(cx.request);
-    }
+    let behaviors = if has_behaviors { behaviors_of_path(&cx.request.resolved) } else { vec![] };
+    // A default behavior that refuses all may only be meant for the paths that viewers send.
+    cx.request.other_behaviors.extend(behaviors.iter().filter(|it| it.place.is_some()).cloned());
     if let Some(found) = rules::find_guards(cx.edge, cx.request, cx.account) {
         let rules = cx.progress.rules.get_or_insert_with(|| Box::new(Rules::of(cx.request)));
         actions::check(rules.apply(cx.edge, cx.request, found, cx.account).await)?;
@@ -94,17 +93,19 @@ async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
         actions::signature(cx)?;
     }
     actions::fixed_response(cx)?;
-    let answer = functions::ask_others(cx.edge, others, cx.request, cx.account).await;
+    let new = (&*behaviors, &before.requested_url.path);
+    let answer = functions::refusal_after_rewrite(cx.edge, new, cx.request, cx.account).await;
     actions::after_function(cx, answer)
 }
 
-/// Adds those of the new path. The default behavior may not be meant for rewritten paths at all.
-fn add_behaviors(request: &mut ViewerRequest) {
-    let Resolved { distribution: site, requested_url, .. } = &request.resolved;
+/// Those that cover the path, besides the one that the request keeps.
+fn behaviors_of_path(resolved: &Resolved) -> Vec<OtherBehavior> {
+    let Resolved { distribution: site, requested_url, .. } = resolved;
     let place = policy::place(site, &requested_url.path);
     let mut found = policy::other_behaviors(site, &requested_url.path, place);
     let path = requested_url.path.with_query(None);
     found.push(OtherBehavior { place, path, relation: Relation::Spelling });
-    found.retain(|it| it.place.is_some() && it.place != request.resolved.place());
-    request.other_behaviors.extend(found);
+    found.retain(|it| it.place != resolved.place());
+    found.iter_mut().for_each(|it| it.relation = Relation::AfterFunction);
+    found
 }

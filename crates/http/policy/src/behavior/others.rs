@@ -29,6 +29,8 @@ pub enum Relation {
     IndexFile,
     /// The request was for it, until a rule rewrote it.
     BeforeRewrite,
+    /// A function has rewritten the request to it. Only its guards hold.
+    AfterFunction,
 }
 
 /// The behaviors besides that at `own` which cover a reading of the `asked` path, each once.
@@ -67,7 +69,7 @@ impl OtherBehavior {
     /// Whether its limits for methods, bodies and caching hold. Most directories have no index
     /// file, so theirs are those of the directory.
     pub fn limits_request(&self) -> bool {
-        self.relation != Relation::IndexFile
+        !matches!(self.relation, Relation::IndexFile | Relation::AfterFunction)
     }
 
     /// Whether its security headers and its function for responses apply.
@@ -91,7 +93,7 @@ impl OtherBehavior {
             readings::is_for_any_index(&file, |path| covers_loosely(pattern, path))
         };
         match self.relation {
-            Relation::Spelling | Relation::Similar => true,
+            Relation::Spelling | Relation::Similar | Relation::AfterFunction => true,
             Relation::IndexFile => {
                 !site.behavior_at(self.place).path_pattern.iter().any(is_for_any_index)
             }

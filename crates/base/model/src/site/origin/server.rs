@@ -16,7 +16,9 @@ impl Server {
         let host = host.trim_matches(['[', ']']).trim_end_matches('.').to_ascii_lowercase();
         let is_loopback = host == "localhost"
             || host.ends_with(".localhost")
-            || host.parse::<IpAddr>().is_ok_and(|it| it.to_canonical().is_loopback());
+            || host
+                .parse::<IpAddr>()
+                .is_ok_and(|it| it.to_canonical().is_loopback() || it.is_unspecified());
         Server { host: if is_loopback { "localhost".to_owned() } else { host }, port }
     }
 

@@ -103,7 +103,10 @@ fn is_standard(name: &FieldName) -> bool {
     let standard = "accept accept-encoding accept-language authorization cache-control \
         content-type cookie if-match if-modified-since if-none-match if-range if-unmodified-since \
         origin pragma range referer save-data user-agent x-requested-with";
-    standard.split(' ').any(|it| it == name.as_str()) || name.as_str().starts_with("sec-")
+    standard.split(' ').any(|it| it == name.as_str())
+        || ["sec-ch-", "sec-fetch-", "sec-websocket-"]
+            .iter()
+            .any(|it| name.as_str().starts_with(it))
 }
 
 impl Bits {

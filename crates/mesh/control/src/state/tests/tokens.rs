@@ -81,6 +81,7 @@ fn token_for_one_site_takes_nothing_of_the_others() {
         (vec![public_key("unrelated")], "the public key unrelated"),
         (vec![with("shop", json!({ "origin": "https://shop.example.org" }))], ""),
         (vec![with("shop", json!({ "origin": "http://localhost:3000" }))], "a private address"),
+        (vec![with("shop", json!({ "origin": "http://0.0.0.0:3000" }))], "a private address"),
         (vec![with("shop", json!({ "origin": "http://10.0.0.7" }))], "a private address"),
         (vec![with("shop", json!({ "origin": "http://[fd00::7]" }))], "a private address"),
         (vec![with("shop", json!({ "origin": "http://staff.lan" }))], "another site's guarded"),
