@@ -8,12 +8,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use membership::{Gossip, Options};
-use wire::protocol::Protocols;
 
 use crate::host::WALL_START;
 use crate::network::Way;
 use crate::raft::Station;
-use crate::scenario::Profile;
 
 /// Starts gossip for a new process.
 pub(crate) fn start(station: &Station) -> Arc<Gossip> {
@@ -29,12 +27,6 @@ pub(crate) fn start(station: &Station) -> Arc<Gossip> {
         interval: Gossip::INTERVAL,
     };
     Arc::new(Gossip::start(options, Arc::new(Datagrams(station.clone())), replica.clone()))
-}
-
-/// The protocol that nodes announce. Only batches and changes of the leader need it.
-pub(crate) fn protocol(profile: Profile) -> Option<u16> {
-    let needs_it = matches!(profile, Profile::Management | Profile::Replacements);
-    (needs_it || profile.is_worldwide()).then(|| Protocols::ALL.newest())
 }
 
 /// The simulated network for chitchat.
