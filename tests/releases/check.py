@@ -377,16 +377,8 @@ def format_1_mesh_keeps_what_one_voter_missed(program):
             assert_contains(observe(node.leased(), "0.1"), recorded)
         assert_key_is_remembered(behind, recorded)
 
-        # The third voter may still run its old program, which rechecks copies once a lease.
         receipt = json.loads(behind.shoal("purge", "/a", "--distribution=demo", "--json"))
-        assert receipt["fenced_ms"] >= recorded["lease_ms"], receipt
-
-        # Like a program of format 1, a node with protocol 2 does not introduce itself.
-        last = mesh.add("voter-1", seed, "--protocol=2").start()
-        eventually("it is refused", lambda: "being migrated from format 1" in last.log())
-        last.kill()
-        last.flags.pop()
-        purges = observe(last.start().leased(), "0.1")["invalidations"]
+        purges = observe(mesh.add("voter-1", seed).start().leased(), "0.1")["invalidations"]
         assert purges[0].startswith(receipt["id"]) and purges[1:] == recorded["invalidations"]
         eventually("all vote", lambda: edge.voters() == 3)
         assert_serves_and_purges(edge, mesh.nodes)

@@ -12,7 +12,7 @@ use wire::exchange::{Opening, Question, Sample};
 use wire::gossip::Facts;
 use wire::hello::{self, Hello};
 use wire::introduction::Introduction;
-use wire::protocol::{Form, PREFIX_BYTES, Prefix};
+use wire::protocol::{PREFIX_BYTES, Prefix, Protocols};
 use wire::query::{Query, QueryError, Request};
 use wire::{caches, log, origins, routing, tickets, traffic, tunnel};
 
@@ -54,16 +54,14 @@ fn check_tunnel(input: &Bytes) {
 fn check_hello(input: &[u8]) {
     let Some((prefix, content)) = input.split_first_chunk() else { return };
     let Ok(prefix) = Prefix::decode(prefix) else { return };
-    for form in [Form::Single, Form::Range] {
-        let Ok((protocols, body)) = form.read(prefix, content) else { continue };
-        let _ = (hello::Answer::decode(form, body), form.agree(protocols, protocols));
-        let Ok(hello) = Hello::decode(form, body) else { continue };
-        let introduction = Introduction::decode_after::<Hello>(body);
-        let encoded = hello.encode(form, protocols, introduction);
-        let (_, body) = form.read(prefix, &encoded[PREFIX_BYTES..]).expect("it was read");
-        assert_equal(Hello::decode(form, body), &hello);
-        assert_eq!(Introduction::decode_after::<Hello>(body), introduction);
-    }
+    let Ok((protocols, body)) = Protocols::read(prefix, content) else { return };
+    let _ = hello::Answer::decode(body);
+    let Ok(hello) = Hello::decode(body) else { return };
+    let introduction = Introduction::decode_after::<Hello>(body);
+    let encoded = hello.encode(protocols, introduction);
+    let (_, body) = Protocols::read(prefix, &encoded[PREFIX_BYTES..]).expect("it was read");
+    assert_equal(Hello::decode(body), &hello);
+    assert_eq!(Introduction::decode_after::<Hello>(body), introduction);
 }
 
 fn check_exchange(input: &Bytes) {

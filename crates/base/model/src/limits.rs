@@ -364,8 +364,8 @@ pub const FAILURES_QUEUED_MAX: usize = 1024;
 pub const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 /// Bytes in flight on one connection, in each direction.
 pub const LINK_WINDOW_BYTES: u32 = 64 * 1024 * 1024;
-/// Bytes that have arrived on one connection and are not read yet. With a peer before protocol 4, a
-/// download for a slow viewer leaves a whole window unread, and 256 must not stop other streams.
+/// Bytes that have arrived on one connection and are not read yet. Only large bodies have windows
+/// of their own, so each of 256 other streams may leave a whole one unread.
 pub const LINK_UNREAD_BYTES_MAX: u32 = 257 * STREAM_WINDOW_BYTES;
 /// Timeout for a peer's TLS handshake and hello.
 pub const HANDSHAKE: Duration = Duration::from_secs(5);

@@ -35,7 +35,6 @@ mod apply;
 mod flushes;
 mod mint;
 mod fence;
-pub mod format1;
 mod acknowledge;
 mod confirm;
 mod receipt;
@@ -345,7 +344,7 @@ impl Follow {
     /// While this node leads: finds the last fenced position. No node serves what a purge up to
     /// there covers.
     fn look_for_fenced(&self) -> LogPosition {
-        let (own, times) = (self.replica.settled(), format1::times(&self.replica.state()));
+        let (own, times) = (self.replica.settled(), self.replica.state().times());
         self.fence.fenced_through((own, self.settled_by_all()), times, self.host.now())
     }
 

@@ -1,7 +1,7 @@
 //! Flow control for large bodies, by windows that fit the path and the memory of both nodes.
 //!
 //! QUIC gives all streams of a connection the same window, so one that fills a long link would let
-//! each slow viewer hold megabytes. So since protocol 4 the receiver of a large body reports how
+//! each slow viewer hold megabytes. So the receiver of a large body reports how
 //! much it has consumed and how much may be sent, and the sender stays within that and within a
 //! window of its own. All reports of a connection travel on its only unidirectional stream, each as
 //! three little-endian `u64`: stream id, consumed offset, limit. Offsets count frames' content.
@@ -26,8 +26,8 @@ const RATE_MAX: f64 = 250e6;
 const REPORT_DELAY: Duration = Duration::from_millis(8);
 
 /// Whether the connection has reports.
-pub(crate) fn is_used(lane: Lane, protocol: u16) -> bool {
-    lane != Lane::Control && protocol >= 4
+pub(crate) fn is_used(lane: Lane) -> bool {
+    lane != Lane::Control
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -159,16 +159,12 @@ impl Dialler {
         let name = acquaintance.peer.name.clone();
         let protocol = acquaintance.peer.protocol;
         debug!(peer = %name, %address, %lane, protocol, "connected");
-        // An older program accepts no datagrams: without them it sends too little to be called
-        // silent.
-        let takes_signs = connection.max_datagram_size().is_some();
         let pulse = match lane {
             Lane::Control => None,
-            Lane::Bulk => takes_signs.then(Pulse::new),
+            Lane::Bulk => Some(Pulse::new()),
             Lane::Relay => Some(Pulse::continuous()),
         };
-        let outbox =
-            credit::is_used(lane, protocol).then(|| Outbox::new(Arc::clone(&self.receive_windows)));
+        let outbox = credit::is_used(lane).then(|| Outbox::new(Arc::clone(&self.receive_windows)));
         let link = Arc::new(Link { connection, peer: acquaintance.peer, pulse, outbox });
         slot.rise(Arc::clone(&link));
         let end = select! {

@@ -17,7 +17,7 @@ use quinn::Connection;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 use wire::codec;
-use wire::enrol::{Enrolled, Enrolment, Issued, JOIN_ALPN, JoinToken};
+use wire::enrol::{Enrolled, Enrolment, Issued, JoinToken};
 use wire::regions::{Location, RegionsDigest};
 
 use crate::code;
@@ -30,7 +30,6 @@ use crate::tls::{self, ENROL_ALPN};
 /// Asks the node at `address` for a certificate. With the same key it is safe to ask again.
 ///
 /// If the machine has a `name` already, a token for another node is refused and stays unused.
-/// Only nodes of protocol 6 accept a `region`.
 pub async fn enrol(
     address: SocketAddr,
     token: &JoinToken,
@@ -40,13 +39,12 @@ pub async fn enrol(
 ) -> Result<Issued, LinkError> {
     let enrolment = Enrolment { secret: token.secret, key: key.public().into() };
     let name = name.cloned();
-    let request = |connection: &Connection| match region {
-        _ if message::alpn(connection) != ENROL_ALPN => enrolment.encode(),
+    let request = match region {
         Some(region) => codec::encode(&Request::TokenIn { enrolment, name, region }),
         None => codec::encode(&Request::Token { enrolment, name }),
     };
     let (response, _) =
-        message::call(address, tls::joining(Some(token.authority)), request).await?;
+        message::call(address, tls::joining(Some(token.authority)), |_| request).await?;
     match Enrolled::decode(&response).map_err(|_| LinkError::Malformed)? {
         Enrolled::Issued(issued) => Ok(issued),
         Enrolled::Refused(reason) => Err(LinkError::Refused(reason)),
@@ -103,7 +101,7 @@ pub(crate) async fn receive(porch: &Porch, service: &Arc<dyn Service>, connectio
         debug!(%address, "connection refused: {why}");
         connection.close(code::UNWELCOME, why.as_bytes());
     };
-    if ![ENROL_ALPN, JOIN_ALPN].contains(&message::alpn(&connection).as_slice()) {
+    if message::alpn(&connection) != ENROL_ALPN {
         return refuse("nodes of a mesh need a certificate");
     }
     let Some(_place) = porch.enter(address.ip()) else {

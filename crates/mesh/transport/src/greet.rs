@@ -11,17 +11,17 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 use model::Instance;
 use model::limits::{CLOCK_SKEW_MAX, FAREWELL};
-use quinn::crypto::rustls::HandshakeData;
 use quinn::{Connection, RecvStream, SendStream};
 use rustls::pki_types::CertificateDer;
 use tokio::time::timeout;
 use wire::hello::{Answer, Hello, Lane, Reason};
 use wire::introduction::Introduction;
-use wire::protocol::{Form, PREFIX_BYTES, Prefix, Protocols};
+use wire::protocol::{MESH_ALPN, PREFIX_BYTES, Prefix, Protocols, incompatible};
 
 use crate::code;
 use crate::error::{LinkError, Refused};
 use crate::identity::{Certified, Identity, PeerIdentity, canonical};
+use crate::join::message::alpn;
 use crate::service::{Directory, WallClock};
 
 /// What this node knows about itself, for its hello.
@@ -55,13 +55,12 @@ pub(crate) async fn introduce(
     connection: &Connection,
     lane: Lane,
 ) -> Result<Acquaintance, LinkError> {
-    let form = form(connection)?;
     let (mut send, mut receive) = connection.open_bi().await.map_err(LinkError::Lost)?;
-    send.write_all(&us.hello(lane).encode(form, us.protocols, us.directory.introduction())).await?;
-    let heard = read(&mut receive, form).await?;
-    let agreed = us.agree(form, heard.protocols);
+    send.write_all(&us.hello(lane).encode(us.protocols, us.directory.introduction())).await?;
+    let heard = read(&mut receive).await?;
+    let agreed = us.agree(connection, heard.protocols);
     let protocol = agreed.map_err(|refusal| end(connection, refusal))?;
-    match Answer::decode(form, &heard.body).map_err(|_| malformed(connection))? {
+    match Answer::decode(&heard.body).map_err(|_| malformed(connection))? {
         Answer::Welcome(hello) if hello.lane == lane => {
             let introduction = Introduction::decode_after::<Answer>(&heard.body);
             let judged = us.judge(connection, hello, protocol, introduction);
@@ -80,29 +79,31 @@ pub(crate) async fn receive(
     us: &Ourselves,
     connection: &Connection,
 ) -> Result<Acquaintance, LinkError> {
-    let form = form(connection)?;
+    if alpn(connection) != MESH_ALPN {
+        return Err(malformed(connection));
+    }
     let (mut send, mut receive) = connection.accept_bi().await.map_err(LinkError::Lost)?;
-    let heard = match read(&mut receive, form).await {
+    let heard = match read(&mut receive).await {
         Err(LinkError::Malformed) => return Err(malformed(connection)),
         heard => heard?,
     };
-    let judged = match us.agree(form, heard.protocols) {
+    let judged = match us.agree(connection, heard.protocols) {
         Err(refusal) => Err(refusal),
         Ok(protocol) => {
-            let hello = Hello::decode(form, &heard.body).map_err(|_| malformed(connection))?;
+            let hello = Hello::decode(&heard.body).map_err(|_| malformed(connection))?;
             us.judge(connection, hello, protocol, Introduction::decode_after::<Hello>(&heard.body))
         }
     };
     match judged {
         Ok(acquaintance) => {
             let welcome = Answer::Welcome(us.hello(acquaintance.lane));
-            let welcome = welcome.encode(form, us.protocols, us.directory.introduction());
+            let welcome = welcome.encode(us.protocols, us.directory.introduction());
             answer(&mut send, welcome).await?;
             Ok(acquaintance)
         }
         Err(Refusal { reason, text }) => {
             let refused = Answer::Refused { reason, text: text.clone() };
-            answer(&mut send, refused.encode(form, us.protocols, None)).await?;
+            answer(&mut send, refused.encode(us.protocols, None)).await?;
             // Closing at once could overtake the answer, so the peer closes the connection after
             // reading it.
             let _ = timeout(FAREWELL, connection.closed()).await;
@@ -134,11 +135,15 @@ impl Ourselves {
     }
 
     /// The protocol version to use with a peer.
-    fn agree(&self, form: Form, theirs: Protocols) -> Result<u16, Refusal> {
-        let (name, ours) = (&self.identity.name, self.protocols);
-        form.agree(ours, theirs).ok_or_else(|| Refusal {
-            reason: Reason::Protocol,
-            text: format!("{name} speaks {ours}, its peer {theirs}"),
+    fn agree(&self, connection: &Connection, theirs: Protocols) -> Result<u16, Refusal> {
+        self.protocols.shared(theirs).ok_or_else(|| {
+            let peer = certified(connection).map(|it| it.identity.name);
+            let other = (peer.as_ref().map_or("its peer", |it| it.as_str()), theirs);
+            let own = (self.identity.name.as_str(), self.protocols);
+            let is_older = theirs.newest() < self.protocols.oldest();
+            let text = if is_older { incompatible(other, own) } else { incompatible(own, other) };
+            peer.iter().for_each(|name| self.directory.note_incompatible(name, &text));
+            Refusal { reason: Reason::Protocol, text }
         })
     }
 
@@ -195,23 +200,14 @@ struct Heard {
     body: Vec<u8>,
 }
 
-async fn read(receive: &mut RecvStream, form: Form) -> Result<Heard, LinkError> {
+async fn read(receive: &mut RecvStream) -> Result<Heard, LinkError> {
     let mut prefix = [0; PREFIX_BYTES];
     receive.read_exact(&mut prefix).await?;
     let prefix = Prefix::decode(&prefix).map_err(|_| LinkError::Malformed)?;
     let mut content = vec![0; prefix.body_bytes];
     receive.read_exact(&mut content).await?;
-    let (protocols, body) = form.read(prefix, &content).map_err(|_| LinkError::Malformed)?;
+    let (protocols, body) = Protocols::read(prefix, &content).map_err(|_| LinkError::Malformed)?;
     Ok(Heard { protocols, body: body.to_vec() })
-}
-
-/// The format of the hello, as negotiated by TLS (ALPN).
-fn form(connection: &Connection) -> Result<Form, LinkError> {
-    let handshake = connection.handshake_data();
-    let handshake = handshake.and_then(|data| data.downcast::<HandshakeData>().ok());
-    let name = handshake.and_then(|data| data.protocol);
-    let form = name.and_then(|name| Form::from_alpn(&name));
-    form.ok_or_else(|| malformed(connection))
 }
 
 async fn answer(send: &mut SendStream, answer: Bytes) -> Result<(), LinkError> {

@@ -134,7 +134,7 @@ pub struct PeerIdentity {
     /// The protocol version of the connection: the highest one that both ends support. All messages
     /// for this peer are encoded by it.
     pub protocol: u16,
-    /// What it said of itself when the connection began; older programs say nothing.
+    /// What it said of itself when the connection began, unless it was still starting.
     pub introduction: Option<Introduction>,
 }
 

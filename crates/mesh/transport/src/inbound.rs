@@ -133,8 +133,7 @@ impl Host {
         connection: &Connection,
         guest: &Arc<Acquaintance>,
     ) -> ConnectionError {
-        let inbox = credit::is_used(guest.lane, guest.peer.protocol)
-            .then(|| Inbox::new(Arc::clone(&self.send_windows)));
+        let inbox = credit::is_used(guest.lane).then(|| Inbox::new(Arc::clone(&self.send_windows)));
         let two_way = accept_all(
             STREAMS_MAX,
             || connection.accept_bi(),

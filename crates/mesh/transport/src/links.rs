@@ -98,8 +98,7 @@ impl Links {
     ) -> Result<Links, TransportError> {
         let Local { credentials, instance, protocols, listen, wall, window_bytes } = local;
         let cannot_listen = |source| TransportError::Listen { address: listen, source };
-        let accepting = tls::accepting(&credentials, protocols)?;
-        let dialling = tls::dialling(&credentials, protocols)?;
+        let (accepting, dialling) = (tls::accepting(&credentials)?, tls::dialling(&credentials)?);
         let runtime = Arc::new(Batching::Always);
         let mut config = EndpointConfig::default();
         config.max_udp_payload_size(tls::DATAGRAM_BYTES_MAX).expect("a size that QUIC has");
@@ -134,9 +133,7 @@ impl Links {
     /// Uses other credentials of this node for new connections; the present ones stay open.
     pub fn renew(&self, credentials: &Credentials) -> Result<(), TransportError> {
         let dialler = &self.0.dialler;
-        let protocols = dialler.presence.us.protocols;
-        let (accepting, dialling) =
-            (tls::accepting(credentials, protocols)?, tls::dialling(credentials, protocols)?);
+        let (accepting, dialling) = (tls::accepting(credentials)?, tls::dialling(credentials)?);
         dialler.endpoint.set_server_config(Some(accepting));
         dialler.renew(dialling);
         Ok(())

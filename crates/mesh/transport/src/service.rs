@@ -44,6 +44,9 @@ pub trait Directory: Send + Sync + 'static {
         None
     }
 
+    /// Records that the node with this name shares no protocol with this one, and the remedy.
+    fn note_incompatible(&self, _: &NodeName, _: &str) {}
+
     /// Whether this node accepts a peer. It is called when a connection begins, and again whenever
     /// [`Links::review`](crate::Links::review) is called.
     fn welcomes(&self, peer: &PeerIdentity) -> Result<(), Refused> {

@@ -25,8 +25,8 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::version::TLS13;
 use rustls::{DigitallySignedStruct, SignatureScheme};
-use wire::enrol::{JOIN_ALPN, Short};
-use wire::protocol::{Form, Protocols};
+use wire::enrol::Short;
+use wire::protocol::MESH_ALPN;
 use wire::tunnel::TUNNEL_ALPN;
 
 use crate::congestion::LinkFactory;
@@ -46,10 +46,7 @@ const UNACKNOWLEDGED_MAX: u32 = 9;
 const ACK_DELAY_MAX: Duration = Duration::from_millis(5);
 
 /// The settings of the accepting side.
-pub(crate) fn accepting(
-    credentials: &Credentials,
-    protocols: Protocols,
-) -> Result<ServerConfig, TransportError> {
+pub(crate) fn accepting(credentials: &Credentials) -> Result<ServerConfig, TransportError> {
     let roots = roots(&credentials.authorities).map_err(refused)?;
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
     let mut tls = rustls::ServerConfig::builder_with_provider(provider())
@@ -58,8 +55,7 @@ pub(crate) fn accepting(
         .with_client_cert_verifier(verifier.allow_unauthenticated().build().map_err(refused)?)
         .with_single_cert(credentials.with_issuer(), credentials.key.clone_key())
         .map_err(refused)?;
-    tls.alpn_protocols = forms(protocols);
-    tls.alpn_protocols.extend([ENROL_ALPN, JOIN_ALPN, TUNNEL_ALPN].map(<[u8]>::to_vec));
+    tls.alpn_protocols = [MESH_ALPN, ENROL_ALPN, TUNNEL_ALPN].map(<[u8]>::to_vec).into();
     tls.session_storage = Arc::new(NoServerSessionStorage {});
     tls.send_tls13_tickets = 0;
     let quic = QuicServerConfig::try_from(tls).map_err(refused)?;
@@ -83,8 +79,7 @@ pub(crate) fn welcome(connection: &Connection) {
 /// The settings of a new machine, which only knows the fingerprint of the mesh's authority.
 /// Without one it accepts any certificate, and the caller must authenticate the node.
 pub(crate) fn joining(authority: Option<Short>) -> ClientConfig {
-    let names = [ENROL_ALPN].into_iter().chain(authority.map(|_| JOIN_ALPN));
-    pinned(authority, names.map(<[u8]>::to_vec).collect(), transport(0, 0))
+    pinned(authority, vec![ENROL_ALPN.to_vec()], transport(0, 0))
 }
 
 /// The settings of a connector. The node opens the streams.
@@ -162,17 +157,14 @@ impl ServerCertVerifier for Pinned {
 }
 
 /// The settings of the dialling side, which opens all streams.
-pub(crate) fn dialling(
-    credentials: &Credentials,
-    protocols: Protocols,
-) -> Result<ClientConfig, TransportError> {
+pub(crate) fn dialling(credentials: &Credentials) -> Result<ClientConfig, TransportError> {
     let mut tls = rustls::ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(refused)?
         .with_root_certificates(roots(&credentials.authorities).map_err(refused)?)
         .with_client_auth_cert(credentials.chain.clone(), credentials.key.clone_key())
         .map_err(refused)?;
-    tls.alpn_protocols = forms(protocols);
+    tls.alpn_protocols = vec![MESH_ALPN.to_vec()];
     tls.resumption = rustls::client::Resumption::disabled();
     let quic = QuicClientConfig::try_from(tls).map_err(refused)?;
     let mut config = ClientConfig::new(Arc::new(quic));
@@ -212,16 +204,9 @@ fn transport(streams: usize, casts: usize) -> TransportConfig {
     transport
 }
 
-/// The formats of the hello as ALPN names; the accepting side picks its first one that the peer
-/// has.
-fn forms(protocols: Protocols) -> Vec<Vec<u8>> {
-    Form::known_to(protocols).iter().map(|form| form.alpn().to_vec()).collect()
-}
-
 pub(crate) fn refused(error: impl std::error::Error + Send + Sync + 'static) -> TransportError {
     TransportError::Tls(Box::new(error))
 }
 
-/// The ALPN name of connections that carry the request of a new machine. With
-/// [`JOIN_ALPN`], which is all that older programs know, they carry a bare `Enrolment`.
+/// The ALPN name of connections that carry the request of a new machine.
 pub(crate) const ENROL_ALPN: &[u8] = b"shoal-join-2";

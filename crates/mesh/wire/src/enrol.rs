@@ -10,18 +10,15 @@ use std::net::SocketAddr;
 use std::str::FromStr;
 
 use bytes::Bytes;
-use model::limits::{CERTIFY_BYTES_MAX, ENROLMENT_BYTES_MAX, TOKEN_ADDRESSES_MAX};
+use model::limits::{CERTIFY_BYTES_MAX, TOKEN_ADDRESSES_MAX};
 use model::{Invalid, Region};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::message;
 
-/// The ALPN name of connections on which a new machine asks for its first certificate.
-pub const JOIN_ALPN: &[u8] = b"shoal-join";
-
 const SCHEME: &str = "shoal1-";
 /// The end of the secret of a token that names no region. The log has the secret's digest, so the
-/// holder cannot add it, and older programs use such a token like any other. 96 random bits remain.
+/// holder cannot add it. 96 random bits remain.
 const ANY_REGION: [u8; 4] = *b"auto";
 const TOKEN_FORM: &str = "the token that `shoal invite` printed, whole: shoal1-…@HOST:PORT";
 
@@ -101,8 +98,6 @@ pub struct Enrolment {
     /// Its public key (SubjectPublicKeyInfo in DER).
     pub key: Bytes,
 }
-
-message!(Enrolment, ENROLMENT_BYTES_MAX);
 
 /// The answer to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -197,13 +192,5 @@ mod tests {
             assert!(refusal.contains("shoal invite") && !refusal.contains("fefe"), "{refusal}");
         }
         assert!(!format!("{:?}", token()).contains("254"));
-    }
-
-    #[test]
-    fn a_stranger_can_send_little() {
-        let enrolment = Enrolment { secret: Short([7; 16]), key: Bytes::from_static(&[1; 44]) };
-        assert_eq!(Enrolment::decode(&enrolment.encode()).unwrap(), enrolment);
-        let long = Enrolment { key: vec![0; ENROLMENT_BYTES_MAX].into(), ..enrolment };
-        assert!(Enrolment::decode(&long.encode()).is_err());
     }
 }

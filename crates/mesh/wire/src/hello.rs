@@ -2,8 +2,7 @@
 //!
 //! A prefix that never changes (magic, protocol, length) precedes the body, so that nodes with
 //! different protocols can still tell each other so; only the body is a message of the codec.
-//! [`Form`](crate::protocol::Form) defines how a range of protocols is written. With a range, later
-//! versions may add fields at the end of the body, which older ones skip. Nothing here decides
+//! Later versions may add fields at the end of the body, which older ones skip. Nothing here decides
 //! which peers to accept: `transport` compares the hello with the certificate.
 
 use std::fmt;
@@ -12,12 +11,11 @@ use std::str::FromStr;
 use bytes::Bytes;
 use model::limits::HELLO_BYTES_MAX;
 use model::{Instance, Invalid, NodeName, Region};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, Malformed};
 use crate::introduction::Introduction;
-use crate::protocol::{Form, Protocols};
+use crate::protocol::Protocols;
 
 /// The name of a mesh: one DNS label, like every name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -258,13 +256,13 @@ pub struct Hello {
 
 impl Hello {
     /// Encodes prefix and body, for a node that supports `protocols`.
-    pub fn encode(&self, form: Form, protocols: Protocols, more: Option<Introduction>) -> Bytes {
-        form.write(protocols, &Introduction::after(self, form, more))
+    pub fn encode(&self, protocols: Protocols, more: Option<Introduction>) -> Bytes {
+        protocols.write(&Introduction::after(self, more))
     }
 
     /// Decodes a body.
-    pub fn decode(form: Form, body: &[u8]) -> Result<Hello, Malformed> {
-        decode(form, body)
+    pub fn decode(body: &[u8]) -> Result<Hello, Malformed> {
+        codec::decode_start(body, HELLO_BYTES_MAX)
     }
 }
 
@@ -299,27 +297,20 @@ pub enum Answer {
 
 impl Answer {
     /// Encodes prefix and body, for a node that supports `protocols`.
-    pub fn encode(&self, form: Form, protocols: Protocols, more: Option<Introduction>) -> Bytes {
-        form.write(protocols, &Introduction::after(self, form, more))
+    pub fn encode(&self, protocols: Protocols, more: Option<Introduction>) -> Bytes {
+        protocols.write(&Introduction::after(self, more))
     }
 
     /// Decodes a body.
-    pub fn decode(form: Form, body: &[u8]) -> Result<Answer, Malformed> {
-        decode(form, body)
-    }
-}
-
-fn decode<T: DeserializeOwned>(form: Form, body: &[u8]) -> Result<T, Malformed> {
-    match form {
-        Form::Single => codec::decode(body, HELLO_BYTES_MAX),
-        Form::Range => codec::decode_start(body, HELLO_BYTES_MAX),
+    pub fn decode(body: &[u8]) -> Result<Answer, Malformed> {
+        codec::decode_start(body, HELLO_BYTES_MAX)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::{PREFIX_BYTES, Prefix};
+    use crate::protocol::Prefix;
 
     fn hello() -> Hello {
         Hello {
@@ -336,84 +327,44 @@ mod tests {
         (Prefix::decode(prefix).unwrap(), body)
     }
 
-    /// The hello of a node that is pinned to protocol 2, which every node also sends to a peer that
-    /// supports no more.
-    const SINGLE: (Form, Protocols) = (Form::Single, Protocols::ALL);
-    const RANGE: (Form, Protocols) = (Form::Range, Protocols::ALL);
-
-    fn said(hello: &Hello, (form, protocols): (Form, Protocols)) -> Bytes {
-        hello.encode(form, protocols, None)
+    fn body_of(bytes: &[u8]) -> &[u8] {
+        let (prefix, content) = split(bytes);
+        assert_eq!(prefix.body_bytes, content.len());
+        let (protocols, body) = Protocols::read(prefix, content).unwrap();
+        assert_eq!(protocols, Protocols::ALL);
+        body
     }
 
     #[test]
-    fn a_hello_of_protocol_2_is_these_bytes() {
+    fn hello_and_refusal_are_these_bytes() {
+        let protocols = Protocols::between(2, 3).unwrap();
         let golden = [
             b"SHOAL".as_slice(),
-            &[2, 0, 40, 0],
+            &[3, 0, 42, 0, 2, 0],
             &[1, 1, 0, 0, 0],
             &[1, 0, 0, 0, 0, 0, 0, 0, b'm'],
             &[2, 0, 0, 0, 0, 0, 0, 0, b'a', b'b'],
             &[7, 0, 0, 0, 0, 0, 0, 0],
             &[2, 1, 0, 0, 0, 0, 0, 0],
         ];
-        assert_eq!(said(&hello(), SINGLE), golden.concat());
-        let pinned = Protocols::up_to(2).unwrap();
-        assert_eq!(said(&hello(), (Form::Single, pinned)), golden.concat());
-    }
-
-    #[test]
-    fn a_hello_that_names_a_range_is_these_bytes() {
-        let single = said(&hello(), SINGLE);
-        let golden = [b"SHOAL\x03\x00\x2a\x00\x02\x00".as_slice(), &single[PREFIX_BYTES..]];
-        let up_to_3 = Protocols::up_to(3).unwrap();
-        assert_eq!(said(&hello(), (Form::Range, up_to_3)), golden.concat());
-        let refused = Answer::Refused { reason: Reason::Name, text: "no".into() };
-        let bytes = refused.encode(Form::Range, up_to_3, None);
-        assert_eq!(bytes[..11], *b"SHOAL\x03\x00\x15\x00\x02\x00");
-        assert_eq!(bytes[11..], refused.encode(Form::Single, Protocols::ALL, None)[PREFIX_BYTES..]);
-    }
-
-    #[test]
-    fn newer_nodes_may_add_fields_to_a_hello_with_a_range() {
-        let bytes = said(&hello(), RANGE);
-        let (prefix, content) = split(&bytes);
-        let (protocols, body) = Form::Range.read(prefix, content).unwrap();
-        assert_eq!(protocols, Protocols::ALL);
-        let grown = [body, b"more"].concat();
-        assert_eq!(Hello::decode(Form::Range, &grown).unwrap(), hello());
-        assert!(Hello::decode(Form::Single, &grown).is_err());
-        let answer = codec::encode(&Answer::Welcome(hello()));
-        let grown = [&answer, b"more".as_slice()].concat();
-        assert_eq!(Answer::decode(Form::Range, &grown).unwrap(), Answer::Welcome(hello()));
-    }
-
-    #[test]
-    fn answers_of_protocol_2_are_these_bytes() {
+        assert_eq!(hello().encode(protocols, None), golden.concat());
         let refused = Answer::Refused { reason: Reason::Name, text: "no".into() };
         let golden = [
             b"SHOAL".as_slice(),
-            &[2, 0, 19, 0],
+            &[3, 0, 21, 0, 2, 0],
             &[1, 1, 0, 0, 0, 2, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, b'n', b'o'],
         ];
-        assert_eq!(refused.encode(Form::Single, Protocols::ALL, None), golden.concat());
-        let welcome = Answer::Welcome(hello()).encode(Form::Single, Protocols::ALL, None);
-        assert_eq!(welcome[9..14], [1, 0, 0, 0, 0]);
-        assert_eq!(welcome[14..], said(&hello(), SINGLE)[10..]);
+        assert_eq!(refused.encode(protocols, None), golden.concat());
     }
 
     #[test]
-    fn hellos_and_answers_are_decoded_as_they_were_sent() {
-        for (form, newest) in [(Form::Single, 2), (Form::Range, Protocols::ALL.newest())] {
-            let bytes = said(&hello(), (form, Protocols::ALL));
-            let (prefix, content) = split(&bytes);
-            assert_eq!((prefix.protocol, prefix.body_bytes), (newest, content.len()));
-            let (_, body) = form.read(prefix, content).unwrap();
-            assert_eq!(Hello::decode(form, body).unwrap(), hello());
-            let answer = Answer::Welcome(hello());
-            let bytes = answer.encode(form, Protocols::ALL, None);
-            let (prefix, content) = split(&bytes);
-            let (_, body) = form.read(prefix, content).unwrap();
-            assert_eq!(Answer::decode(form, body).unwrap(), answer);
+    fn newer_nodes_may_add_fields_to_a_hello_and_its_answer() {
+        let answer = Answer::Welcome(hello());
+        for more in [b"".as_slice(), b"more"] {
+            let grown = [body_of(&hello().encode(Protocols::ALL, None)), more].concat();
+            assert_eq!(Hello::decode(&grown).unwrap(), hello());
+            let grown = [body_of(&answer.encode(Protocols::ALL, None)), more].concat();
+            assert_eq!(Answer::decode(&grown).unwrap(), answer);
         }
     }
 
@@ -429,12 +380,10 @@ mod tests {
         let (limit, beyond) = (b"SHOAL\x01\x00\x00\x04", b"SHOAL\x01\x00\x01\x04");
         assert_eq!(Prefix::decode(limit).unwrap().body_bytes, HELLO_BYTES_MAX);
         assert!(matches!(Prefix::decode(beyond), Err(Malformed::TooLong(1025, 1024))));
-        let bytes = said(&hello(), SINGLE);
-        let (_, body) = split(&bytes);
+        let bytes = hello().encode(Protocols::ALL, None);
+        let body = body_of(&bytes);
         for end in 0..body.len() {
-            for form in [Form::Single, Form::Range] {
-                assert!(Hello::decode(form, &body[..end]).is_err(), "{end}");
-            }
+            assert!(Hello::decode(&body[..end]).is_err(), "{end}");
         }
     }
 

@@ -1,7 +1,6 @@
 //! What a node says of itself after its hello: where it is reached, and which log it follows.
 //!
-//! It is appended to the body of a hello or welcome in [`Form::Range`], where older programs skip
-//! it. Later versions may append more.
+//! It is appended to the body of a hello or welcome. Later versions may append more.
 
 use std::net::SocketAddr;
 
@@ -10,7 +9,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec;
-use crate::protocol::Form;
 
 /// A node's introduction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,13 +40,12 @@ impl LogSummary {
 }
 
 impl Introduction {
-    /// Encodes `greeting`, a hello or its answer, and then `introduction` if `form` allows that.
+    /// Encodes `greeting`, a hello or its answer, and then `introduction`.
     pub(crate) fn after(
         greeting: &impl Serialize,
-        form: Form,
         introduction: Option<Introduction>,
     ) -> bytes::Bytes {
-        match introduction.filter(|_| form == Form::Range) {
+        match introduction {
             Some(introduction @ Introduction { private: Some(private), .. }) => {
                 codec::encode(&(greeting, introduction, private))
             }
@@ -80,21 +77,21 @@ mod tests {
     };
 
     #[test]
-    fn it_follows_a_greeting_that_older_programs_still_read() {
-        let body = Introduction::after(&9_u8, Form::Range, Some(INTRODUCTION));
+    fn it_follows_a_greeting() {
+        let body = Introduction::after(&9_u8, Some(INTRODUCTION));
         let bytes = [1, 9, 0, 0, 0, 0, 10, 0, 0, 7, 2, 1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 1];
         assert_eq!(*body, bytes);
         assert_eq!(codec::decode_start::<u8>(&body, 99).unwrap(), 9);
         assert_eq!(Introduction::decode_after::<u8>(&body), Some(INTRODUCTION));
-        let body = Introduction::after(&9_u8, Form::Single, Some(INTRODUCTION));
+        let body = Introduction::after(&9_u8, None);
         assert_eq!(Introduction::decode_after::<u8>(&body), None);
     }
 
     #[test]
-    fn private_address_follows_what_older_programs_read() {
+    fn private_address_comes_last() {
         let longer = Introduction { private: Some(([10, 0, 0, 9], 1).into()), ..INTRODUCTION };
-        let body = Introduction::after(&9_u8, Form::Range, Some(longer));
-        assert!(body.starts_with(&Introduction::after(&9_u8, Form::Range, Some(INTRODUCTION))));
+        let body = Introduction::after(&9_u8, Some(longer));
+        assert!(body.starts_with(&Introduction::after(&9_u8, Some(INTRODUCTION))));
         assert_eq!(Introduction::decode_after::<u8>(&body), Some(longer));
     }
 

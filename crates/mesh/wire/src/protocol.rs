@@ -2,14 +2,14 @@
 //!
 //! A program supports a range of versions, so that the nodes of a mesh can be upgraded one after
 //! the other: a connection uses the highest version that both ends support. The format of the first
-//! message, the hello, cannot depend on that choice. It is one of two [`Form`]s, which TLS
-//! negotiates and which never change; later programs must also write their range as [`Form::Range`]
-//! does.
+//! message, the hello, cannot depend on that choice, and never changes: a [`Prefix`] with the newest
+//! protocol, two bytes with the oldest, and the body.
 
 use std::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use model::limits::HELLO_BYTES_MAX;
+use model::protocol::{NEWEST, OLDEST};
 
 use crate::codec::Malformed;
 
@@ -17,6 +17,9 @@ use crate::codec::Malformed;
 pub const PREFIX_BYTES: usize = MAGIC.len() + 2 + 2;
 
 const MAGIC: [u8; 5] = *b"SHOAL";
+
+/// The ALPN name of connections between nodes.
+pub const MESH_ALPN: &[u8] = b"shoal-range";
 
 /// The protocols that a node supports: all from `oldest` to `newest`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,14 +29,8 @@ pub struct Protocols {
 }
 
 impl Protocols {
-    /// The protocols that this program supports. Since 3, hellos contain a range. Since 4,
-    /// questions for objects have a mode, and all queries share one kind of stream. Since 5, a
-    /// question can name the viewer's URL, resources have owners, and nodes connect to origins for
-    /// each other. Since 6, voters ask for pre-votes, origins get their nearest shields, and
-    /// entries move between caches. Since 7, a purge can cover a path with every query, and
-    /// shields relay passes and writes. Since 8, a response to credentials is shared only after a
-    /// comparison, and sites have the keys `share_if_public` and `redirect_target`.
-    pub const ALL: Protocols = Protocols { oldest: 2, newest: 8 };
+    /// The protocols that this program supports.
+    pub const ALL: Protocols = Protocols { oldest: OLDEST, newest: NEWEST };
 
     /// The range from `oldest` to `newest`; none if it is empty.
     pub const fn between(oldest: u16, newest: u16) -> Option<Protocols> {
@@ -61,6 +58,30 @@ impl Protocols {
         let newest = self.newest.min(other.newest);
         (newest >= self.oldest.max(other.oldest)).then_some(newest)
     }
+
+    /// Encodes the prefix of a node that supports these, and `body`.
+    pub(crate) fn write(self, body: &[u8]) -> Bytes {
+        let content = [&self.oldest.to_le_bytes(), body].concat();
+        Prefix { protocol: self.newest, body_bytes: content.len() }.followed_by(&content)
+    }
+
+    /// Reads the protocols of the sender; returns them and the rest of `content`.
+    pub fn read(prefix: Prefix, content: &[u8]) -> Result<(Protocols, &[u8]), Malformed> {
+        let read = content.split_first_chunk().and_then(|(oldest, body)| {
+            Some((Protocols::between(u16::from_le_bytes(*oldest), prefix.protocol)?, body))
+        });
+        read.ok_or(Malformed::Value("range of protocols"))
+    }
+}
+
+/// Why two nodes cannot connect, and the remedy. Each has its name and its protocols.
+pub fn incompatible((old, spoken): (&str, Protocols), (new, needed): (&str, Protocols)) -> String {
+    let release = model::protocol::release_of(needed.oldest);
+    format!(
+        "{old} speaks {spoken}, and {new} needs {} or later: upgrade {old} to {release}, or remove \
+         its `mesh.protocol`",
+        needed.oldest
+    )
 }
 
 impl fmt::Display for Protocols {
@@ -72,86 +93,10 @@ impl fmt::Display for Protocols {
     }
 }
 
-/// The format of a hello and its answer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
-    /// The format of protocol 2: the prefix contains a single protocol.
-    Single,
-    /// The format since protocol 3: the prefix contains the newest protocol, and the two bytes
-    /// after it the oldest.
-    Range,
-}
-
-impl Form {
-    /// The protocol that goes with [`Form::Single`].
-    const SINGLE: Protocols = Protocols { oldest: 2, newest: 2 };
-
-    /// The formats that a node with `protocols` can use, the best first. Every node knows the old
-    /// one, at least to send a readable refusal.
-    pub fn known_to(protocols: Protocols) -> &'static [Form] {
-        match protocols.newest > Form::SINGLE.newest {
-            true => &[Form::Range, Form::Single],
-            false => &[Form::Single],
-        }
-    }
-
-    /// Its ALPN name in TLS.
-    pub const fn alpn(self) -> &'static [u8] {
-        match self {
-            Form::Single => b"shoal",
-            Form::Range => b"shoal-range",
-        }
-    }
-
-    /// The format with this ALPN name.
-    pub fn from_alpn(name: &[u8]) -> Option<Form> {
-        [Form::Single, Form::Range].into_iter().find(|form| form.alpn() == name)
-    }
-
-    /// The protocol to use with a peer that supports `theirs`, after a hello in this format.
-    pub fn agree(self, ours: Protocols, theirs: Protocols) -> Option<u16> {
-        let shared = ours.shared(theirs)?;
-        match self {
-            Form::Range => Some(shared),
-            Form::Single => Form::SINGLE.shared(Protocols { oldest: shared, newest: shared }),
-        }
-    }
-
-    /// Encodes a prefix and `body`, for a node that supports `protocols`.
-    pub(crate) fn write(self, protocols: Protocols, body: &[u8]) -> Bytes {
-        let mut content = BytesMut::with_capacity(2 + body.len());
-        let protocol = match self {
-            Form::Single => Form::SINGLE.newest,
-            Form::Range => {
-                content.put_u16_le(protocols.oldest);
-                protocols.newest
-            }
-        };
-        content.put_slice(body);
-        Prefix { protocol, body_bytes: content.len() }.followed_by(&content)
-    }
-
-    /// Reads the protocols of the sender; returns them and the rest of `content`.
-    pub fn read(self, prefix: Prefix, content: &[u8]) -> Result<(Protocols, &[u8]), Malformed> {
-        let newest = prefix.protocol;
-        let impossible = Malformed::Value("range of protocols");
-        match self {
-            Form::Single => Ok((Protocols { oldest: newest, newest }, content)),
-            Form::Range => {
-                let Some((oldest, body)) = content.split_first_chunk() else {
-                    return Err(impossible);
-                };
-                let range = Protocols::between(u16::from_le_bytes(*oldest), newest);
-                Ok((range.ok_or(impossible)?, body))
-            }
-        }
-    }
-}
-
 /// The prefix of a hello and of its answer, the same in all protocols.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Prefix {
-    /// The sender's protocol, or the newest one that it supports.
+    /// The newest protocol that the sender supports.
     pub protocol: u16,
     /// Length of the body.
     pub body_bytes: usize,
@@ -204,15 +149,7 @@ mod tests {
             let [ours, theirs] = [ours, theirs].map(|(oldest, newest)| range(oldest, newest));
             assert_eq!(ours.shared(theirs), shared, "{ours} and {theirs}");
             assert_eq!(theirs.shared(ours), shared, "{theirs} and {ours}");
-            assert_eq!(Form::Range.agree(ours, theirs), shared);
         }
-        assert_eq!(Form::Single.agree(Protocols::ALL, range(2, 2)), Some(2));
-        assert_eq!(Form::Single.agree(range(3, 4), range(2, 2)), None);
-        assert_eq!(
-            Form::Single.agree(range(2, 4), range(3, 3)),
-            None,
-            "a peer of protocol 3 does not use this format"
-        );
     }
 
     #[test]
@@ -227,21 +164,11 @@ mod tests {
     }
 
     #[test]
-    fn a_node_pinned_to_protocol_2_never_offers_a_range() {
-        assert_eq!(Form::known_to(range(2, 2)), [Form::Single]);
-        assert_eq!(Form::known_to(range(2, 3)), [Form::Range, Form::Single]);
-        for form in [Form::Single, Form::Range] {
-            assert_eq!(Form::from_alpn(form.alpn()), Some(form));
-        }
-        assert_eq!(Form::from_alpn(b"h3"), None);
-    }
-
-    #[test]
     fn an_invalid_range_is_refused() {
         let prefix = Prefix { protocol: 3, body_bytes: 2 };
-        assert!(Form::Range.read(prefix, &[4, 0]).is_err());
-        assert!(Form::Range.read(prefix, &[1]).is_err());
-        let (protocols, rest) = Form::Range.read(prefix, &[2, 0, 9]).unwrap();
+        assert!(Protocols::read(prefix, &[4, 0]).is_err());
+        assert!(Protocols::read(prefix, &[1]).is_err());
+        let (protocols, rest) = Protocols::read(prefix, &[2, 0, 9]).unwrap();
         assert_eq!((protocols, rest), (range(2, 3), &[9][..]));
     }
 }

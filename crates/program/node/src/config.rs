@@ -312,6 +312,10 @@ fn times(lease: Option<LeaseSeconds>, recheck: Option<RecheckSeconds>) -> anyhow
 /// All protocol versions up to `pin`, or all if there is none.
 fn protocols(pin: Option<u16>) -> anyhow::Result<Protocols> {
     let Some(pin) = pin else { return Ok(Protocols::ALL) };
+    anyhow::ensure!(
+        pin >= Protocols::ALL.oldest(),
+        "mesh.protocol: {pin} is no longer spoken: remove the key"
+    );
     Protocols::up_to(pin).with_context(|| {
         format!("mesh.protocol: {pin} given, this program speaks {}", Protocols::ALL)
     })
@@ -402,7 +406,7 @@ mod tests {
             ("name = \"a\"\n[mesh]\nlease_seconds = 61", "expected 1 to 60"),
             ("name = \"a\"\n[mesh]\nlease_seconds = 2\nrecheck_seconds = 3", "expected 1 to 2"),
             ("name = \"a\"\n[mesh]\npurge_records = 2999", "expected 3000 to 3000000"),
-            ("name = \"a\"\n[mesh]\nprotocol = 1", "speaks protocols 2 to 8"),
+            ("name = \"a\"\n[mesh]\nprotocol = 6", "6 is no longer spoken: remove the key"),
             ("name = \"a\"\n[mesh]\nprotocol = 9", "mesh.protocol: 9 given"),
             ("name = \"a\"\n[logs]\nsize_mib = 1", "expected 100 to 1048576"),
             ("name = \"a\"\n[tracing]\nsampling_rate = 101", "expected 0 to 100 percent"),

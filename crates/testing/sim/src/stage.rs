@@ -255,7 +255,7 @@ impl Stage {
         match process.node() {
             Some(node) => {
                 clock.spawn(owner, adapters::secrets::keep(node.clone(), secret));
-let protocol = Some(wire::protocol::Protocols::ALL.newest());
+                let protocol = Some(wire::protocol::Protocols::ALL.newest());
                 let upkeep =
                     adapters::upkeep(&node, Rules::default(), move |it| it.protocol = protocol);
                 upkeep.into_iter().for_each(|task| clock.spawn(owner, task));

@@ -1,5 +1,15 @@
 //! What nodes must speak to read a part of a command. `wire` has the protocols themselves.
 
+/// The newest protocol of the last release, and so the oldest that this one speaks.
+pub const OLDEST: u16 = 7;
+/// The protocol of this release.
+pub const NEWEST: u16 = 8;
+
+/// The release whose newest protocol is `protocol`.
+pub fn release_of(protocol: u16) -> String {
+    format!("0.{}", protocol.saturating_sub(1))
+}
+
 /// The first protocol with [`Scope::Path`](crate::Scope::Path), the keys `nextjs_images` and
 /// `images.convert`, and the flags of a [`Transform`](crate::image::Transform).
 pub const IMAGE_URLS_PROTOCOL: u16 = 7;

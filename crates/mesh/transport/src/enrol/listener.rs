@@ -12,7 +12,6 @@ use model::Tiers;
 use model::limits::{ENROLMENTS_MAX, HANDSHAKE};
 use quinn::{Endpoint, Incoming};
 use tokio::time::{sleep, timeout};
-use wire::protocol::Protocols;
 
 use crate::authority::Authority;
 use crate::error::{LinkError, Refused, TransportError};
@@ -41,7 +40,7 @@ impl JoinListener {
         let (name, region) = (PLACEHOLDER.parse().expect(valid), PLACEHOLDER.parse().expect(valid));
         let credentials = authority.issue(&name, &region, Tiers::ALL, validity)?;
         let cannot_listen = |source| TransportError::Listen { address, source };
-        let config = tls::accepting(&credentials, Protocols::ALL)?;
+        let config = tls::accepting(&credentials)?;
         let endpoint = Endpoint::server(config, address).map_err(cannot_listen)?;
         let address = endpoint.local_addr().map_err(cannot_listen)?;
         Ok(JoinListener { endpoint, address })

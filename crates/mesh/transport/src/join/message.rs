@@ -16,7 +16,6 @@ use wire::regions::{Locate, Location, RegionsDigest};
 use crate::code;
 use crate::error::LinkError;
 use crate::identity::COMMON_NAME;
-use crate::tls::ENROL_ALPN;
 
 /// What a machine without a certificate sends.
 #[derive(Serialize, Deserialize)]
@@ -69,12 +68,7 @@ pub(crate) async fn accept(peer: &Connection) -> Result<(Request, SendStream), L
     let (send, mut receive) = peer.accept_bi().await.map_err(LinkError::Lost)?;
     let bytes = receive.read_to_end(ENROLMENT_BYTES_MAX).await;
     let bytes = bytes.map_err(|_| LinkError::Malformed)?;
-    let request = match alpn(peer) == ENROL_ALPN {
-        true => codec::decode(&bytes, ENROLMENT_BYTES_MAX),
-        false => {
-            Enrolment::decode(&bytes).map(|enrolment| Request::Token { enrolment, name: None })
-        }
-    };
+    let request = codec::decode(&bytes, ENROLMENT_BYTES_MAX);
     Ok((request.map_err(|_| LinkError::Malformed)?, send))
 }
 

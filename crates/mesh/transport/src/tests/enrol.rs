@@ -183,7 +183,7 @@ async fn listener_answers_only_the_same_secret_and_frees_its_port() {
 async fn proof_is_worthless_when_reflected_or_sent_on_another_connection() {
     let home = tempfile::tempdir().unwrap();
     let file = secret_file(&home, "a");
-    let config = tls::accepting(&certify(&authority(), ONE), Protocols::ALL).unwrap();
+    let config = tls::accepting(&certify(&authority(), ONE)).unwrap();
     let mock = quinn::Endpoint::server(config, anywhere()).unwrap();
     let response = JoinResponse::NoMesh { founder: None };
     let reflect = async {

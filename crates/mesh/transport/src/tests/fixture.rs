@@ -84,16 +84,6 @@ pub(crate) async fn pair_of(authority: &Authority, identities: [&str; 2]) -> Pai
     connected([one, two]).await
 }
 
-/// The same for nodes that support only these protocols.
-pub(crate) async fn pair_speaking(protocols: [Protocols; 2]) -> Pair {
-    let (authority, [one, two]) = (authority(), protocols);
-    let endpoint = |name, protocols| {
-        let text = format!("shoal://m/eu/{name}?tiers=edge");
-        endpoint_speaking(&certify(&authority, &text), protocols)
-    };
-    connected([endpoint("one", one), endpoint("two", two)]).await
-}
-
 async fn connected([dialler, acceptor]: [Endpoint; 2]) -> Pair {
     let dial = async {
         let address = acceptor.local_addr().unwrap();
@@ -107,13 +97,8 @@ async fn connected([dialler, acceptor]: [Endpoint; 2]) -> Pair {
 
 /// A bare endpoint with `credentials`.
 pub(crate) fn endpoint(credentials: &Credentials) -> Endpoint {
-    endpoint_speaking(credentials, Protocols::ALL)
-}
-
-fn endpoint_speaking(credentials: &Credentials, protocols: Protocols) -> Endpoint {
-    let config = tls::accepting(credentials, protocols).unwrap();
-    let mut endpoint = Endpoint::server(config, anywhere()).unwrap();
-    endpoint.set_default_client_config(tls::dialling(credentials, protocols).unwrap());
+    let mut endpoint = Endpoint::server(tls::accepting(credentials).unwrap(), anywhere()).unwrap();
+    endpoint.set_default_client_config(tls::dialling(credentials).unwrap());
     endpoint
 }
 

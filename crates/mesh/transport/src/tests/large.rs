@@ -111,9 +111,7 @@ async fn paused_readers_stay_within_the_smaller_budget_and_block_nobody() {
 }
 
 #[tokio::test]
-async fn large_body_arrives_without_any_budget_and_with_protocol_3() {
-    for protocols in [Protocols::ALL, Protocols::up_to(3).unwrap()] {
-        let nodes = Nodes::new([0, 0], protocols);
-        assert_eq!(read_all(&mut nodes.open().await).await, BODY_BYTES);
-    }
+async fn large_body_arrives_without_any_budget() {
+    let nodes = Nodes::new([0, 0], Protocols::ALL);
+    assert_eq!(read_all(&mut nodes.open().await).await, BODY_BYTES);
 }

@@ -9,11 +9,10 @@ use quinn::{ClientConfig, ConnectionError, Endpoint};
 use rustls::RootCertStore;
 use rustls::version::TLS13;
 use wire::hello::{Answer, Kind, Lane, Reason};
-use wire::protocol::{Form, PREFIX_BYTES, Prefix, Protocols};
+use wire::protocol::{PREFIX_BYTES, Prefix, Protocols};
 
 use super::fixture::{
-    Mesh, Node, Pair, anywhere, authority, certify, endpoint, now, pair, pair_of, pair_speaking,
-    speaking, us,
+    Mesh, Node, Pair, anywhere, authority, certify, endpoint, now, pair, pair_of, speaking, us,
 };
 use crate::greet::{introduce, receive};
 use crate::identity::COMMON_NAME;
@@ -193,13 +192,14 @@ async fn peers_without_a_common_protocol_learn_what_both_support() {
         let mut content = vec![0; prefix.body_bytes];
         receive.read_exact(&mut content).await.unwrap();
         dialler.close(0u32.into(), b"");
-        let (protocols, body) = Form::Range.read(prefix, &content).unwrap();
+        let (protocols, body) = Protocols::read(prefix, &content).unwrap();
         assert_eq!(protocols, Protocols::ALL);
-        Answer::decode(Form::Range, body).unwrap()
+        Answer::decode(body).unwrap()
     };
     let us_accepting = us(TWO, 2);
     let (answer, accepted) = tokio::join!(newer, receive(&us_accepting, acceptor));
-    let text = format!("two speaks {}, its peer protocols 98 to 99", Protocols::ALL);
+    let advice = "or later: upgrade two to 0.97, or remove its `mesh.protocol`";
+    let text = format!("two speaks {}, and one needs 98 {advice}", Protocols::ALL);
     assert_eq!(answer, Answer::Refused { reason: Reason::Protocol, text: text.clone() });
     let Err(LinkError::Unwelcome { reason: Reason::Protocol, text: heard, .. }) = accepted else {
         panic!("protocols do not mix: {accepted:?}");
@@ -217,23 +217,24 @@ async fn peers_without_a_common_protocol_learn_what_both_support() {
     let Err(LinkError::Unwelcome { reason: Reason::Protocol, text, .. }) = dialled else {
         panic!("protocols do not mix: {dialled:?}");
     };
-    assert_eq!(text, format!("one speaks {}, its peer protocols 98 to 99", Protocols::ALL));
+    assert!(
+        text.starts_with(&format!("one speaks {}, and two needs 98", Protocols::ALL)),
+        "{text}"
+    );
 }
 
 #[tokio::test]
 async fn two_nodes_use_the_highest_protocol_that_both_support() {
     let range = |oldest, newest| Protocols::between(oldest, newest).unwrap();
     for (one, two, spoken) in [
-        (range(2, 3), range(2, 3), Some(3)),
-        (range(2, 2), range(2, 3), Some(2)),
-        (range(2, 3), range(2, 2), Some(2)),
-        (range(2, 2), range(2, 2), Some(2)),
-        (range(2, 3), range(3, 9), Some(3)),
-        (range(4, 9), range(2, 3), None),
-        (range(2, 3), range(4, 9), None),
-        (range(2, 2), range(3, 4), None),
+        (range(7, 8), range(7, 8), Some(8)),
+        (range(2, 7), range(7, 8), Some(7)),
+        (range(7, 8), range(7, 7), Some(7)),
+        (range(7, 8), range(8, 9), Some(8)),
+        (range(7, 8), range(2, 6), None),
+        (range(2, 6), range(7, 8), None),
     ] {
-        let Pair { dialler, acceptor, .. } = &pair_speaking([one, two]).await;
+        let Pair { dialler, acceptor, .. } = &pair().await;
         let (us_dialling, us_accepting) = (speaking(ONE, 1, one), speaking(TWO, 2, two));
         let (dialled, accepted) = tokio::join!(
             introduce(&us_dialling, dialler, Lane::Control),
@@ -243,7 +244,7 @@ async fn two_nodes_use_the_highest_protocol_that_both_support() {
             match (outcome, spoken) {
                 (Ok(met), Some(spoken)) => assert_eq!(met.peer.protocol, spoken, "{one}, {two}"),
                 (Err(LinkError::Unwelcome { reason: Reason::Protocol, text, .. }), None) => {
-                    assert!(text.contains("speaks") && text.contains("its peer"), "{text}");
+                    assert!(text.contains("needs 7 or later") && text.contains("to 0.6"), "{text}");
                 }
                 (other, _) => panic!("{one} and {two}: {other:?}"),
             }
@@ -251,76 +252,12 @@ async fn two_nodes_use_the_highest_protocol_that_both_support() {
     }
 }
 
-/// The old program reads the hello as one of its own protocol, and learns the reason when the
-/// connection is closed.
-#[tokio::test]
-async fn a_program_that_supports_only_protocol_2_learns_that_it_is_too_old() {
-    let (new, old) = (Protocols::between(3, 4).unwrap(), Protocols::up_to(2).unwrap());
-    let Pair { dialler, acceptor, .. } = &pair_speaking([new, old]).await;
-    let (us_dialling, us_accepting) = (speaking(ONE, 1, new), speaking(TWO, 2, old));
-    let (dialled, _) = tokio::join!(
-        introduce(&us_dialling, dialler, Lane::Control),
-        receive(&us_accepting, acceptor),
-    );
-    let Err(LinkError::Unwelcome { reason: Reason::Protocol, text, .. }) = dialled else {
-        panic!("protocols do not mix: {dialled:?}");
-    };
-    assert_eq!(text, "one speaks protocols 3 to 4, its peer protocol 2");
-    let ConnectionError::ApplicationClosed(end) = acceptor.closed().await else {
-        panic!("it ended in another way");
-    };
-    assert_eq!(end.reason, text);
-}
-
-/// A program of protocol 2, byte for byte, at either end of the connection.
-#[tokio::test]
-async fn a_program_that_supports_only_protocol_2_gets_the_bytes_it_expects() {
-    let old = Protocols::up_to(2).unwrap();
-    let body = |name: &str, instance: u8| {
-        let length = name.len() as u8;
-        let name = [&[length, 0, 0, 0, 0, 0, 0, 0], name.as_bytes()].concat();
-        let mesh = [1, 0, 0, 0, 0, 0, 0, 0, b'm'];
-        [&[0; 4], &mesh[..], &name, &[instance, 0, 0, 0, 0, 0, 0, 0], &[0; 8]].concat()
-    };
-    let said = |content: &[u8]| {
-        let length = content.len() as u8 + 1;
-        [b"SHOAL\x02\x00", &[length, 0, 1][..], content].concat()
-    };
-    let Pair { dialler, acceptor, .. } = &pair_speaking([old, Protocols::ALL]).await;
-    let dials = async {
-        let (mut send, mut receive) = dialler.open_bi().await.unwrap();
-        send.write_all(&said(&body("one", 1))).await.unwrap();
-        let welcome = receive.read_to_end(HELLO_BYTES_MAX * 2).await.unwrap();
-        let expected = said(&[&[0; 4], &body("two", 2)[..]].concat());
-        // All but the clock.
-        assert_eq!(welcome[..welcome.len() - 8], expected[..expected.len() - 8]);
-    };
-    let us_accepting = us(TWO, 2);
-    let ((), accepted) = tokio::join!(dials, receive(&us_accepting, acceptor));
-    assert_eq!(accepted.unwrap().peer.protocol, 2);
-
-    let Pair { dialler, acceptor, .. } = &pair_speaking([Protocols::ALL, old]).await;
-    let accepts = async {
-        let (mut send, mut receive) = acceptor.accept_bi().await.unwrap();
-        let expected = said(&body("one", 1));
-        let mut hello = vec![0; expected.len()];
-        receive.read_exact(&mut hello).await.unwrap();
-        assert_eq!(hello[..hello.len() - 8], expected[..expected.len() - 8]);
-        let welcome = said(&[&[0; 4], &body("two", 2)[..]].concat());
-        send.write_all(&welcome).await.unwrap();
-        send.finish().unwrap();
-    };
-    let us_dialling = us(ONE, 1);
-    let (dialled, ()) = tokio::join!(introduce(&us_dialling, dialler, Lane::Control), accepts);
-    assert_eq!(dialled.unwrap().peer.protocol, 2);
-}
-
 #[tokio::test]
 async fn what_is_not_a_hello_ends_the_connection() {
     for bytes in [
         b"GET / HTTP/1.1\r\n\r\n".as_slice(),
         b"SHOAL\x02\x00\x01\x04",
-        b"SHOAL\x02\x00\x03\x00new",
+        b"SHOAL\x08\x00\x05\x00\x07\x00new",
     ] {
         let Pair { dialler, acceptor, .. } = &pair().await;
         let (mut send, _receive) = dialler.open_bi().await.unwrap();

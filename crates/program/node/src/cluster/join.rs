@@ -118,7 +118,7 @@ pub(crate) async fn enter(entrance: Entrance, follow: Arc<Follow>) -> anyhow::Re
         return Ok(());
     }
     catch_up(&me, &raft.group, &follow).await;
-    let greeting = seeds.greet(&follow);
+    let greeting = seeds.greet(&follow, was_member);
     let joining = join(&me, was_member, &raft.group, &follow);
     tokio::select! {
         biased;

@@ -39,8 +39,8 @@ impl Seeds {
     }
 
     /// Connects to the seeds regularly, so that `follow` can join through them. Returns when one
-    /// says that this node must not join as it is.
-    pub(crate) async fn greet(&self, follow: &Follow) -> anyhow::Error {
+    /// says that this node must not join as it is. A member waits for older seeds to be upgraded.
+    pub(crate) async fn greet(&self, follow: &Follow, was_member: bool) -> anyhow::Error {
         let timeout = model::limits::HANDSHAKE;
         loop {
             let remembered = self.remembered.iter().map(|seed| async move {
@@ -51,7 +51,7 @@ impl Seeds {
             let configured = resolve(&self.configured).await.into_iter().map(|seed| async move {
                 match self.identify_one(seed, timeout).await {
                     Ok(peer) => follow.add_seed(peer.name),
-                    Err(error) if is_final(&error) => return Some(error),
+                    Err(error) if is_final(&error, was_member) => return Some(error),
                     Err(error) => {
                         let error = anyhow::Error::new(error);
                         tracing::warn!(%seed, "cannot join through this seed: {error:#}");
@@ -88,9 +88,8 @@ impl Seeds {
     }
 }
 
-fn is_final(error: &LinkError) -> bool {
-    use Reason::{Mesh, Name, Revoked, Twin};
-    matches!(error, LinkError::Unwelcome { reason: Twin | Mesh | Name | Revoked, .. })
+fn is_final(error: &LinkError, was_member: bool) -> bool {
+    matches!(error, LinkError::Unwelcome { reason, .. } if *reason != Reason::Protocol || !was_member)
 }
 
 /// The addresses for `HOST:PORT`. Names that do not resolve are skipped.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
-use follow::{Replica, format1};
+use follow::Replica;
 use membership::{Addresses, Neighbours};
 use model::NodeName;
 use model::limits::MEMBERS_MAX;
@@ -107,14 +107,6 @@ impl Directory {
 
     /// Refuses a peer of another mesh that was formed under the same name.
     fn check_log(&self, peer: &PeerIdentity) -> Result<(), Refused> {
-        // Programs of format 1 cannot read the migrated log, and hash the tags of copies otherwise.
-        if peer.introduction.is_none() && format1::may_run(&self.replica.state()) {
-            return Err(Refused(format!(
-                "this mesh is being migrated from format 1: stop {}, and start it with the new \
-                 program, without `protocol = 2`",
-                peer.name
-            )));
-        }
         let Some(Introduction { address, log: Some(theirs), .. }) = peer.introduction else {
             return Ok(());
         };

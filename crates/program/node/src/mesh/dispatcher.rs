@@ -92,10 +92,7 @@ fn starting() -> Refused {
 
 impl Service for Dispatcher {
     fn admit(&self, from: &PeerIdentity, kind: Kind) -> Result<(), Refused> {
-        let has_joined = || self.replica.state().roster().any(|me| me.instance == self.instance);
         match kind {
-            // An older program sends by name, so it may mean the instance that this one replaces.
-            Kind::Raft if from.introduction.is_none() && !has_joined() => Err(starting()),
             // Or a node that joins would wait here, and not try its other seeds.
             Kind::Follow | Kind::Submit if self.replica.state().mesh().is_none() => Err(starting()),
             // Only a refusal tells the peer that its write may take another way.

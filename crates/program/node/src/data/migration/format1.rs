@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use control::{CommandId, Epochs, Fingerprint, Outcome, Record, Refusal, Times};
 use follow::encoding::{decode_envelope, decode_state, encode_envelope, encode_state};
-use follow::format1::PLACEHOLDER;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::sort::CollectTree;
 use model::{
@@ -23,6 +22,8 @@ use wire::log::Entry;
 
 use distribution::Distribution;
 
+/// Format 1 lists no processes, so each member gets one with this incarnation until it starts.
+const PLACEHOLDER: u64 = u64::from_be_bytes(*b"format 1");
 /// The index of [`control::Command::PutDistribution`].
 const PUT_DISTRIBUTION: u32 = 3;
 
