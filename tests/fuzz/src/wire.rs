@@ -125,7 +125,7 @@ fn check_queries(input: &Bytes) {
     query::<routing::GetRoute>(input);
     query::<traffic::GetFigures>(input);
     query::<traffic::GetHealth>(input);
-    query::<traffic::GetEnded>(input);
+    query::<traffic::GetEndedOfSites>(input);
     query::<traffic::GetEndedOfSites>(input);
     query::<wire::site_errors::GetSiteErrors>(input);
     query::<traffic::GetHops>(input);

@@ -46,7 +46,7 @@ impl Session {
         if own.is_empty() {
             return Tunnels::default();
         }
-        let responses = self.nodes.for_each(|node| self.nodes.connectors(node)).await;
+        let responses = self.nodes.ask_all(&wire::tunnel::GetConnectorStates).await;
         let tunnels = own.into_iter().map(|token| status(token, &responses)).collect();
         Tunnels { tunnels, silent: silent(&responses) }
     }

@@ -1,6 +1,5 @@
 //! Sends typed queries to one node or to all, and routes incoming ones to their handlers.
 
-pub mod legacy;
 #[cfg(test)]
 mod tests;
 
@@ -13,7 +12,6 @@ use futures_util::{FutureExt, StreamExt, stream};
 use model::NodeName;
 use wire::codec;
 use wire::query::{Query, QueryError, Request};
-use wire::tunnel::{Connected, ConnectorState, GetConnectorStates, GetConnectors};
 
 /// Nodes that are queried at once.
 const CONCURRENCY: usize = 32;
@@ -43,20 +41,6 @@ impl dyn Nodes + '_ {
     /// Queries all live members.
     pub async fn ask_all<Q: Query>(&self, query: &Q) -> Responses<Q::Response> {
         self.for_each(|node| async move { self.ask(&node, query).await }).await
-    }
-
-    /// The connectors that `node` holds. One of 0.4 knows no states.
-    pub async fn connectors(
-        &self,
-        node: NodeName,
-    ) -> Result<Vec<(Connected, ConnectorState)>, QueryError> {
-        match self.ask(&node, &GetConnectorStates).await {
-            Err(QueryError::Unsupported) => {
-                let held = self.ask(&node, &GetConnectors).await?;
-                Ok(held.into_iter().map(|it| (it, ConnectorState::Up)).collect())
-            }
-            response => response,
-        }
     }
 
     /// Runs `ask` for all live members, for results that take several queries.

@@ -4,16 +4,12 @@
 
 use std::time::Duration;
 
-use control::Command;
-use model::{Invalidation, Level, LogPosition, Moment};
-use wire::caches::Found;
+use model::{Level, LogPosition, Moment};
 use wire::exchange::Finding;
 use wire::log::{Ask, Progressed, Told};
 
 use crate::early_purge::Origin;
-use crate::encoding::decode_envelope;
 use crate::leader::{ANSWER_GRACE, HOPS_MAX, RETRY, toward_leader};
-use crate::search::{Purpose, search};
 use crate::{Follow, confirm, early_purge, receipt};
 
 /// The timeout for a question about the end of the log.
@@ -34,21 +30,7 @@ pub async fn answer(node: &Follow, ask: Ask) -> Told {
             let deadline = node.host.now().plus(patience);
             reach_once(node, position, level, deadline, hops).await
         }
-        Ask::Plan(command) => match read_purge(&command) {
-            Some(purge) => match search(node, &purge, Purpose::Plan).await {
-                Found { copies, bytes, whole: true } => Told::Planned { copies, bytes },
-                Found { copies, bytes, whole } => Told::Counted { copies, bytes, whole },
-            },
-            None => Told::Heard,
-        },
-        Ask::Count { purge, position } => match read_purge(&purge) {
-            Some(purge) => {
-                let found = search(node, &purge, Purpose::Count(position)).await;
-                let Found { copies, bytes, whole } = found;
-                Told::Counted { copies, bytes, whole }
-            }
-            None => Told::Heard,
-        },
+        Ask::Unused(never) => match never {},
         Ask::Tentative(entry) => {
             early_purge::hear(node, &entry, Origin::Above);
             Told::Heard
@@ -58,12 +40,6 @@ pub async fn answer(node: &Follow, ask: Ask) -> Told {
             Err(_) => Told::Sampled(Finding::Unknown),
         },
     }
-}
-
-fn read_purge(command: &[u8]) -> Option<Invalidation> {
-    let read = decode_envelope(command).ok()?;
-    let Command::Invalidate(purge) = read.command else { return None };
-    Some(purge)
 }
 
 /// Asks the leader how far the command at `position` has come. Waits until it has reached `level`,

@@ -12,8 +12,7 @@ use model::limits::SUBMIT;
 use model::limits::rollouts::REVIEW_INTERVAL;
 use model::rollout::{Comparison, Counts, Stage};
 use model::{DistributionName, Level, Region};
-use wire::query::QueryError;
-use wire::rollouts::{GetRolloutCounts, GetWholeCounts, StageCounts};
+use wire::rollouts::{GetWholeCounts, StageCounts};
 
 use crate::Follow;
 use crate::nodes::{Nodes, Responses};
@@ -51,10 +50,8 @@ pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64)
 /// What each live node has counted.
 pub async fn collect(nodes: &dyn Nodes) -> Responses<Vec<StageCounts>> {
     let ask = |node| async move {
-        match nodes.ask(&node, &GetWholeCounts).await {
-            Err(QueryError::Unsupported) => nodes.ask(&node, &GetRolloutCounts).await,
-            whole => whole.map(|all| all.into_iter().map(StageCounts::from).collect()),
-        }
+        let all = nodes.ask(&node, &GetWholeCounts).await?;
+        Ok(all.into_iter().map(StageCounts::from).collect())
     };
     nodes.for_each(ask).await
 }

@@ -9,6 +9,11 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+/// The payload of a variant that is no longer sent. Bincode numbers variants by position, so it keeps
+/// its place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Never {}
+
 /// The version of every message between nodes. Nodes with different versions refuse each other in
 /// the hello.
 pub const VERSION: u8 = 1;

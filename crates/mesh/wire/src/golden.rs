@@ -94,10 +94,8 @@ fn messages_about_the_log_keep_their_bytes() {
     let requests = [
         Ask::Confirm { hops: 1 },
         Ask::Reach { position: POSITION, level: Level::Fenced, patience_ms: 1, hops: 2 },
-        Ask::Plan(command()),
         Ask::Tentative(command()),
         Ask::Sample(command()),
-        Ask::Count { purge: command(), position: POSITION },
     ];
     check_variants("Ask", &requests);
     let progress = Progressed {
@@ -114,11 +112,9 @@ fn messages_about_the_log_keep_their_bytes() {
     let responses = [
         Response::Confirmed(POSITION),
         Response::Reached(progress),
-        Response::Planned { copies: 1, bytes: 2 },
         Response::Sampled(Finding::Differs),
         Response::Heard,
         Response::NoLeader,
-        Response::Counted { copies: 1, bytes: 2, whole: true },
     ];
     check_variants("Told", &responses);
 }

@@ -93,14 +93,6 @@ pub enum Kind {
     Certify,
     /// One question for the keys of session tickets.
     Tickets,
-    /// A query about origins, before protocol 4.
-    Origins,
-    /// A query about caches, before protocol 4.
-    Caches,
-    /// A query about the requests of viewers, before protocol 4.
-    Traffic,
-    /// A query about the way of viewers to edges, before protocol 4.
-    Routing,
     /// Any [`Query`](crate::query::Query), since protocol 4.
     Query,
     /// A connection to an origin for another node, since protocol 5.
@@ -117,7 +109,7 @@ pub enum Kind {
 
 impl Kind {
     /// All kinds, in the order of their bytes.
-    pub const ALL: [Kind; 18] = [
+    pub const ALL: [Kind; 14] = [
         Kind::Gossip,
         Kind::Raft,
         Kind::Submit,
@@ -126,10 +118,6 @@ impl Kind {
         Kind::Ask,
         Kind::Certify,
         Kind::Tickets,
-        Kind::Origins,
-        Kind::Caches,
-        Kind::Traffic,
-        Kind::Routing,
         Kind::Query,
         Kind::Dial,
         Kind::Transfer,
@@ -138,7 +126,7 @@ impl Kind {
         Kind::Detour,
     ];
 
-    /// The byte that opens a stream of this kind.
+    /// The byte that opens a stream of this kind. 8 and 10 to 13 were in use once.
     pub const fn byte(self) -> u8 {
         match self {
             Kind::Gossip => 1,
@@ -149,10 +137,6 @@ impl Kind {
             Kind::Ask => 6,
             Kind::Certify => 7,
             Kind::Tickets => 9,
-            Kind::Origins => 10,
-            Kind::Caches => 11,
-            Kind::Traffic => 12,
-            Kind::Routing => 13,
             Kind::Query => 14,
             Kind::Dial => 15,
             Kind::Transfer => 16,
@@ -178,10 +162,6 @@ impl Kind {
             | Kind::Ask
             | Kind::Certify
             | Kind::Tickets
-            | Kind::Origins
-            | Kind::Caches
-            | Kind::Traffic
-            | Kind::Routing
             | Kind::Observe
             | Kind::Query => Lane::Control,
             Kind::Exchange | Kind::Dial | Kind::Transfer | Kind::Detour => Lane::Bulk,
@@ -198,10 +178,6 @@ impl Kind {
             | Kind::Ask
             | Kind::Certify
             | Kind::Tickets
-            | Kind::Origins
-            | Kind::Caches
-            | Kind::Traffic
-            | Kind::Routing
             | Kind::Observe
             | Kind::Query => Shape::Call,
             Kind::Follow
@@ -225,10 +201,6 @@ impl fmt::Display for Kind {
             Kind::Ask => "ask",
             Kind::Certify => "certify",
             Kind::Tickets => "tickets",
-            Kind::Origins => "origins",
-            Kind::Caches => "caches",
-            Kind::Traffic => "traffic",
-            Kind::Routing => "routing",
             Kind::Query => "query",
             Kind::Dial => "dial",
             Kind::Transfer => "transfer",

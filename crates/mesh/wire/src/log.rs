@@ -93,20 +93,13 @@ pub enum Ask {
         /// How many more nodes may forward it.
         hops: u8,
     },
-    /// Asks what this encoded command would remove from the cache, without applying it.
-    Plan(Bytes),
+    #[doc(hidden)]
+    Unused(codec::Never),
     /// An encoded [`Entry`] of commands that are not in the log yet: the receiver stops serving
     /// what they cover at once (R24).
     Tentative(Bytes),
     /// An encoded sample of a cache hit: asks whether it was right to serve it.
     Sample(Bytes),
-    /// Asks how much a purge has removed from the cache.
-    Count {
-        /// The encoded command.
-        purge: Bytes,
-        /// Its position in the log.
-        position: LogPosition,
-    },
 }
 
 /// The answer to an [`Ask`].
@@ -116,13 +109,8 @@ pub enum Told {
     Confirmed(LogPosition),
     /// How far the command has come.
     Reached(Progressed),
-    /// What the command would remove.
-    Planned {
-        /// Number of cached copies.
-        copies: u64,
-        /// Their size in bytes.
-        bytes: u64,
-    },
+    #[doc(hidden)]
+    Unused(codec::Never),
     /// The verdict on a sampled hit.
     Sampled(Finding),
     /// The message was received.
@@ -130,15 +118,6 @@ pub enum Told {
     /// The node is not the leader and does not know the leader, or no quorum answered: try another
     /// node.
     NoLeader,
-    /// What the purge has removed.
-    Counted {
-        /// Number of cached copies.
-        copies: u64,
-        /// Their size in bytes.
-        bytes: u64,
-        /// Whether the whole cache was searched in time.
-        whole: bool,
-    },
 }
 
 /// The commands that share one position of the log, each encoded.

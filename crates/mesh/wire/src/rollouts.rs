@@ -23,11 +23,6 @@ const SLOW: Limits = LIMITS.with_timeout(Duration::from_secs(8));
 
 /// What the edge has counted in the present stages of running rollouts.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct GetRolloutCounts;
-query!("rollouts.counts", GetRolloutCounts => Vec<StageCounts>, LIMITS);
-
-/// The same with how the requests ended, since protocol 5.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct GetWholeCounts;
 query!("rollouts.whole_counts", GetWholeCounts => Vec<WholeCounts>, LIMITS);
 

@@ -22,9 +22,6 @@ const LIMITS: Limits = Limits {
     timeout: Duration::from_millis(900),
 };
 
-const TRACE_LIMITS: Limits =
-    Limits { request_bytes: 2 * URL_BYTES_MAX, timeout: Duration::from_secs(80), ..LIMITS };
-
 /// Figures of the last minutes.
 #[derive(Serialize, Deserialize)]
 pub struct GetFigures {
@@ -68,9 +65,8 @@ pub struct GetEnded {
     /// Which requests.
     pub wanted: Wanted,
 }
-query!("traffic.ended", GetEnded => (Vec<Ended>, u64), LIMITS);
 
-/// [`GetEnded`] for some sites only. Such watches have limits of their own. New in protocol 7.
+/// [`GetEnded`] for these sites, or for all if there are none. Scoped watches have limits of their own.
 #[derive(Serialize, Deserialize)]
 pub struct GetEndedOfSites {
     pub query: GetEnded,
@@ -84,16 +80,6 @@ query!("traffic.ended-of-sites", GetEndedOfSites => (Vec<Ended>, u64), Limits { 
 #[derive(Serialize, Deserialize)]
 pub struct GetHops(pub u128);
 query!("traffic.hops", GetHops => Vec<Hop>, LIMITS);
-
-/// Has an edge request a URL as a viewer. It responds with the status and the body's length.
-#[derive(Serialize, Deserialize)]
-pub struct SendTraced {
-    /// The URL.
-    pub url: String,
-    /// The id of the trace.
-    pub trace: u128,
-}
-query!("traffic.trace", SendTraced => (u16, u64), TRACE_LIMITS);
 
 /// The matches of each rule in the last minutes.
 #[derive(Serialize, Deserialize)]

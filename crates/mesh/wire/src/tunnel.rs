@@ -136,19 +136,14 @@ query!(
     Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_millis(900) }
 );
 
-/// The connectors that a node holds.
-#[derive(Serialize, Deserialize)]
-pub struct GetConnectors;
-query!(
-    "tunnel.connectors",
-    GetConnectors => Vec<Connected>,
-    Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_secs(2) }
-);
-
-/// The same with their states.
+/// The connectors that a node holds, with their states.
 #[derive(Serialize, Deserialize)]
 pub struct GetConnectorStates;
-query!("tunnel.states", GetConnectorStates => Vec<(Connected, ConnectorState)>, GetConnectors::LIMITS);
+query!(
+    "tunnel.states",
+    GetConnectorStates => Vec<(Connected, ConnectorState)>,
+    Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_secs(2) }
+);
 
 /// What a node knows of a connector, in the order in which it prefers them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

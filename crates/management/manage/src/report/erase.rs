@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join;
-use model::protocol::IMAGE_URLS_PROTOCOL;
 use model::{Host, NodeName, Scope, Url};
 use policy::rules::purges;
-use wire::caches::{ENTRIES_MAX, Erase, Find, IsCopyOnWrite, Urls};
+use wire::caches::{Erase, IsCopyOnWrite, Urls};
 
 use crate::error::Error;
 use crate::purges::versions;
@@ -61,22 +60,6 @@ impl Session {
 
     /// Returns the number of records, or why some are left.
     async fn erase_on(&self, node: &NodeName, urls: &Urls) -> Result<u64, String> {
-        let erase =
-            |urls: Urls| async move { self.nodes.ask(node, &Erase(urls)).await.or(Err(SILENT))? };
-        let is_older =
-            |peer: follow::Peer| peer.name == *node && peer.protocol < Some(IMAGE_URLS_PROTOCOL);
-        if !urls.is_prefix || !self.members.peers().into_iter().any(is_older) {
-            return erase(urls.clone()).await;
-        }
-        // Such a node erases only single URLs, so it is asked which it has.
-        let find = Find { urls: urls.clone(), max: ENTRIES_MAX as u32 };
-        let found = self.nodes.ask(node, &find).await.or(Err(SILENT))?;
-        let is_complete = found.len() < ENTRIES_MAX;
-        let mut records = 0;
-        for path in model::sort::distinct(found.into_iter().map(|held| held.path)) {
-            records += erase(Urls { host: urls.host.clone(), path, is_prefix: false }).await?;
-        }
-        let rest = "it has more queries of this path than it can list: run the command again";
-        is_complete.then_some(records).ok_or_else(|| rest.to_owned())
+        self.nodes.ask(node, &Erase(urls.clone())).await.or(Err(SILENT))?
     }
 }

@@ -7,13 +7,12 @@ use control::audit::Event;
 use follow::nodes::Responses;
 use futures_util::future::{join, join3, join4};
 use model::resource::{Key, Kind};
-use model::rule::Mode;
 use model::sort::{self, CollectTree};
 use model::traffic::Rank;
-use model::{CertificateOrigin, Distribution, DistributionName, LogPosition};
+use model::{CertificateOrigin, DistributionName, LogPosition};
 use wire::query::QueryError;
-use wire::site_errors::{ErrorStep, GetSiteErrors, SiteErrors};
-use wire::traffic::{self, GetFigures, GetHealth};
+use wire::site_errors::{GetSiteErrors, SiteErrors};
+use wire::traffic::{GetFigures, GetHealth};
 
 use crate::diagnosis::{
     CertificateError, Diagnosis, Figures, OriginDetail, Outage, Rollback, Setup, SiteSetup,
@@ -37,7 +36,7 @@ impl Session {
         );
         let of_origins = join3(self.overloads(), self.fallbacks(), self.detours());
         let (
-            (figures, health, mut errors),
+            (figures, health, errors),
             (overloads, fallbacks, detours),
             key_errors,
             (reported, dns),
@@ -50,13 +49,6 @@ impl Session {
         .await;
         let state = self.log.state();
         let now = self.process.date().as_secs();
-        for (node, response) in &mut errors {
-            if let (Err(QueryError::Unsupported), Some(Ok(figures))) =
-                (&response, figures.get(node))
-            {
-                *response = Ok(errors_of_older_node(&state, figures, now));
-            }
-        }
         let peers = self.members.peers();
         let nodes = Vec::from_iter(figures.iter().map(|(name, figures)| {
             let figures = figures.as_ref().ok();
@@ -174,24 +166,6 @@ impl Session {
         });
         details.collect()
     }
-}
-
-/// A node before protocol 7 only has sums, which include what a site answers on purpose.
-fn errors_of_older_node(state: &State, figures: &traffic::Figures, now: u64) -> Errors {
-    let answers_with_errors = |site: &Distribution| {
-        let enforced = site.rules.iter().filter(|rule| rule.mode == Mode::Enforce);
-        enforced.filter_map(|rule| rule.respond.as_ref()).any(|it| it.status >= 500)
-    };
-    let sites = figures.distributions.iter().filter_map(|(name, counts)| {
-        let site = state.distribution(&name.parse().ok()?).filter(|it| !answers_with_errors(it))?;
-        let [requests, errors] = [counts.requests, counts.errors].map(|it| (it / 2) as u32);
-        let steps =
-            [now.saturating_sub(60), now].map(|began| ErrorStep { began, requests, errors });
-        let answered_at = if counts.requests > counts.hits + counts.errors { now } else { 0 };
-        let errors = SiteErrors { steps: steps.into(), answered_at, ..SiteErrors::default() };
-        Some((site.name.clone(), errors))
-    });
-    sites.collect()
 }
 
 /// What the log says about the sites that have errors or a failing origin.

@@ -102,7 +102,6 @@ impl Session {
     pub async fn warm(&self, WarmRequest { url, region }: WarmRequest) -> Result<Warmed, Error> {
         let url = Url::parse(&url)?;
         self.require_host(&url.authority.host)?;
-        // In the form that edges of earlier versions read too.
         let url = url.to_string();
         let edge = self.edge_for(&url, &region)?;
         let Ok(warmed) = self.nodes.ask(&edge, &Warm(url)).await else {

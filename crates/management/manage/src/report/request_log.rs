@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use model::limits::management::REQUEST_LOG_SECONDS_MAX;
 use model::sort::{self, CollectTree};
 use wire::history::{FindRequests, RECORDS_MAX, RequestRecord, Selection};
-use wire::query::QueryError;
 use wire::traffic::{GetEnded, GetEndedOfSites};
 
 use crate::error::{Error, check_range};
@@ -26,13 +25,7 @@ impl Session {
             sites: session.token.distributions.clone().unwrap_or_default(),
             is_scoped: self.is_scoped(),
         };
-        let ask = |node| async move {
-            match self.nodes.ask(&node, request).await {
-                Err(QueryError::Unsupported) => self.nodes.ask(&node, &request.query).await,
-                response => response,
-            }
-        };
-        let mut all = Requests::of(self.nodes.for_each(ask).await);
+        let mut all = Requests::of(self.nodes.ask_all(request).await);
         all.requests.retain(|request| {
             session.may_see(&request.url)
                 && address

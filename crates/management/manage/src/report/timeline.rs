@@ -98,7 +98,7 @@ impl Session {
             .any(|it| it.seconds == step_seconds && seconds <= u64::from(it.seconds * it.steps));
         if step_seconds >= 60 {
             match self.nodes.ask(&node, &GetSteps(of.clone(), step_seconds)).await {
-                Err(QueryError::Unsupported | QueryError::Refused(_)) if is_in_memory => {}
+                Err(QueryError::Refused(_)) if is_in_memory => {}
                 response => return response.map(|sources| (sources, false)),
             }
         }

@@ -10,10 +10,9 @@ use model::sort;
 use model::traffic::{Rank, RuleCounts};
 use model::{DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
-use wire::query::QueryError;
 use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
-use wire::traffic::{GetFigures, GetHealth, GetHops, GetRuleMatches, SendTraced};
+use wire::traffic::{GetFigures, GetHealth, GetHops, GetRuleMatches};
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
@@ -123,35 +122,11 @@ impl Session {
 
     /// Has the nearest edge request `url`.
     async fn send_traced(&self, url: &Url, trace: u128) -> Result<TracedSteps, Error> {
-        let mut problem = "no edge is alive".to_owned();
-        for edge in self.nearest_edges() {
-            let response =
-                match self.nodes.ask(&edge, &TraceSteps { url: url.to_string(), trace }).await {
-                    // An edge before protocol 5 records no steps.
-                    Err(QueryError::Unsupported) => {
-                        let sent = self
-                            .nodes
-                            .ask(&edge, &SendTraced { url: url.to_string(), trace })
-                            .await;
-                        sent.map(|(status, bytes)| TracedSteps {
-                            status,
-                            bytes,
-                            ..TracedSteps::default()
-                        })
-                    }
-                    response => response,
-                };
-            match response {
-                Ok(response) => return Ok(response),
-                Err(error) => {
-                    problem = format!("{edge}: {error}");
-                    if error != QueryError::Unsupported {
-                        break;
-                    }
-                }
-            }
-        }
-        Err(Error::Invalid(format!("{problem}: send this to an edge (--admin)")))
+        let failed = |why: String| Error::Invalid(format!("{why}: send this to an edge (--admin)"));
+        let edge = self.nearest_edges().into_iter().next();
+        let edge = edge.ok_or_else(|| failed("no edge is alive".to_owned()))?;
+        let response = self.nodes.ask(&edge, &TraceSteps { url: url.to_string(), trace }).await;
+        response.map_err(|error| failed(format!("{edge}: {error}")))
     }
 
     /// The matches of each rule on all nodes.

@@ -88,7 +88,6 @@ impl Foundation {
         let dispatcher = Arc::new(Dispatcher {
             replica: replica.clone(),
             directory: directory.clone(),
-            instance,
             group: group.clone(),
             parts: OnceLock::new(),
             session_keys: OnceLock::new(),

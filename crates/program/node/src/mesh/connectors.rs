@@ -185,7 +185,9 @@ impl Connectors {
         }
         tokio::time::sleep(SEARCH_INTERVAL).await;
         let nodes = nodes_for(&self.replica.state(), &connector.tunnel).into_iter();
-        let asked = FuturesUnordered::from_iter(nodes.map(|(node, _)| self.nodes.connectors(node)));
+        let asked = FuturesUnordered::from_iter(nodes.map(|(node, _)| async move {
+            self.nodes.ask(&node, &wire::tunnel::GetConnectorStates).await
+        }));
         asked.any(|held| ready(held.is_ok_and(|all| all.iter().any(replaces)))).await
             && connector.link.is_silent()
     }

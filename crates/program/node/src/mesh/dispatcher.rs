@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use consensus::Group;
-use follow::nodes::{Handlers, legacy};
+use follow::nodes::Handlers;
 use follow::{Follow, Replica};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
@@ -37,7 +37,6 @@ use crate::pki::certify::{Certifier, enrolment};
 pub(crate) struct Dispatcher {
     pub(crate) replica: Arc<Replica>,
     pub(crate) directory: Arc<Directory>,
-    pub(crate) instance: Instance,
     pub(crate) group: Group,
     /// Set once they run. They need the links, which need the dispatcher.
     pub(crate) parts: OnceLock<Arc<Parts>>,
@@ -107,10 +106,6 @@ impl Service for Dispatcher {
             | Kind::Dial
             | Kind::Transfer
             | Kind::Certify
-            | Kind::Origins
-            | Kind::Caches
-            | Kind::Traffic
-            | Kind::Routing
             | Kind::Query => is_listed(&self.replica, from),
             // A node outside the roster must be able to follow the log and to submit its command to
             // join. Its other commands are refused once they are decoded.
@@ -158,11 +153,6 @@ impl Service for Dispatcher {
                 let answer = async move { query(parts?.as_ref(), &from, &request).await }.boxed();
                 if is_quick { answer } else { offload::run(answer).boxed() }
             }
-            Kind::Origins | Kind::Caches | Kind::Traffic | Kind::Routing => async move {
-                let response = legacy::answer(&parts?.handlers, kind, &request).await;
-                response.map_err(|error| Refused(error.to_string()))
-            }
-            .boxed(),
             Kind::Gossip
             | Kind::Follow
             | Kind::Exchange

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use follow::Members;
-use follow::nodes::{Nodes, legacy};
+use follow::nodes::Nodes;
+use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, TryFutureExt};
 use membership::Neighbours;
 use model::NodeName;
 use model::sort::CollectTree;
@@ -51,15 +51,9 @@ impl Nodes for MeshNodes {
 }
 
 async fn send(links: &Links, to: &Target, request: &Request) -> Result<Bytes, QueryError> {
-    let call = |kind, message| {
-        links.call(to, kind, message, scaled(request.limits.timeout)).map_err(reason)
-    };
-    let response = if links.identify(to).await.map_err(reason)?.protocol < legacy::QUERY_PROTOCOL {
-        legacy::ask(request, call).await?
-    } else {
-        let frame = call(Kind::Query, request.encode()).await?;
-        codec::decode::<Result<Bytes, QueryError>>(&frame, frame.len())??
-    };
+    let call = links.call(to, Kind::Query, request.encode(), scaled(request.limits.timeout));
+    let frame = call.await.map_err(reason)?;
+    let response = codec::decode::<Result<Bytes, QueryError>>(&frame, frame.len())??;
     let fits = response.len() <= request.limits.response_bytes;
     fits.then_some(response).ok_or(QueryError::Malformed)
 }

@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use follow::nodes::Handlers;
 use model::Url;
-use wire::explain::{ExplainRequest, TraceSteps, TracedSteps};
+use wire::explain::{ExplainRequest, TraceSteps};
 use wire::query::QueryError;
-use wire::traffic::SendTraced;
 
 use super::Sources;
 
@@ -15,14 +14,8 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         let engine = Arc::new(functions::Engine::default());
         Ok(edge::explain(&node.edge, &request, Some(engine)).await)
     });
-    handlers
-        .add(node, |node, TraceSteps { url, trace }| async move { send(&node, &url, trace).await });
-    handlers.add(node, |node, SendTraced { url, trace }| async move {
-        send(&node, &url, trace).await.map(|traced| (traced.status, traced.bytes))
+    handlers.add(node, |node, TraceSteps { url, trace }| async move {
+        let url = Url::parse(&url).map_err(|_| QueryError::Malformed)?;
+        Ok(edge::trace(&node.edge, &url, trace).await)
     });
-}
-
-async fn send(node: &Sources, url: &str, trace: u128) -> Result<TracedSteps, QueryError> {
-    let url = Url::parse(url).map_err(|_| QueryError::Malformed)?;
-    Ok(edge::trace(&node.edge, &url, trace).await)
 }

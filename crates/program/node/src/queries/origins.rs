@@ -14,9 +14,7 @@ use wire::origins::{
     GetFallbacks, GetLocalOrigins, GetOriginRtt, GetOrigins, GetOverloads, Overload, ProbeOrigin,
     ReportLoad, Seen, TimeOrigin, Trouble, Warm, Warmed,
 };
-use wire::tunnel::{
-    Announce, GetConnectorStates, GetConnectors, GetDetours, ReachesNode, RetireConnections,
-};
+use wire::tunnel::{Announce, GetConnectorStates, GetDetours, ReachesNode, RetireConnections};
 use wire::versioned::GetVersioned;
 
 use super::Sources;
@@ -53,7 +51,6 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers
         .add(node, |node, ReachesNode(other)| async move { Ok(node.relay.reaches(other).await) });
     handlers.add(node, |node, GetDetours| async move { Ok(node.relay.detours()) });
-    handlers.add(node, |node, GetConnectors| async move { Ok(node.relay.connectors.describe()) });
     handlers
         .add(node, |node, GetConnectorStates| async move { Ok(node.relay.connectors.states()) });
     handlers.add(node, |node, RetireConnections(tunnel)| async move {

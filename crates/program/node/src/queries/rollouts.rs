@@ -7,14 +7,11 @@ use follow::nodes::Handlers;
 use model::evidence::{Evidence, is_sampled};
 use model::limits::CATCH_UP;
 use model::rehearsal::RehearsedSample;
-use wire::rollouts::{
-    EndRehearsal, GetFindings, GetRolloutCounts, GetWholeCounts, RehearsedSamples, StartRehearsal,
-};
+use wire::rollouts::{EndRehearsal, GetFindings, GetWholeCounts, RehearsedSamples, StartRehearsal};
 
 use super::Sources;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
-    handlers.add(node, |node, GetRolloutCounts| async move { Ok(node.edge.rollouts.all()) });
     handlers.add(node, |node, GetWholeCounts| async move { Ok(node.edge.rollouts.all()) });
     handlers.add(node, |node, StartRehearsal { id, batch, applied }| async move {
         let batch = decode_batch(&batch)?;

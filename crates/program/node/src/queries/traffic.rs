@@ -8,8 +8,8 @@ use wire::query::QueryError;
 use wire::site_errors::{GetSiteErrors, SiteErrors};
 use wire::timeline::{GetLinks, GetTimeline, GetUrls};
 use wire::traffic::{
-    GetEnded, GetEndedOfSites, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops,
-    GetRuleMatches, Health, SAMPLES_MAX,
+    GetEndedOfSites, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops, GetRuleMatches,
+    Health, SAMPLES_MAX,
 };
 
 use crate::serving::journal::Journal;
@@ -49,10 +49,6 @@ pub(super) fn register(handlers: &mut Handlers, journal: &Arc<Journal>) {
             }
         }
         Ok(all)
-    });
-    handlers.add(journal, |journal, query: GetEnded| async move {
-        let query = GetEndedOfSites { query, sites: [].into(), is_scoped: false };
-        journal.access_logs.traffic().ended(query, Machine.since_1970()).ok_or(QueryError::Busy)
     });
     handlers.add(journal, |journal, query: GetEndedOfSites| async move {
         journal.access_logs.traffic().ended(query, Machine.since_1970()).ok_or(QueryError::Busy)

@@ -82,7 +82,10 @@ impl Relay {
             it.tunnel.as_str() == tunnel && *state == ConnectorState::Up && !fails(it.id)
         };
         let holds = |node| async move {
-            self.nodes.connectors(node).await.is_ok_and(|all| all.iter().any(works))
+            self.nodes
+                .ask(&node, &wire::tunnel::GetConnectorStates)
+                .await
+                .is_ok_and(|all| all.iter().any(works))
         };
         first(holders, holds).await
     }
