@@ -37,7 +37,6 @@ pub mod transfer;
 mod versioned;
 pub mod origin;
 pub mod cache_status;
-mod legacy;
 mod upkeep;
 mod fill;
 mod slice;

@@ -89,8 +89,9 @@ async fn find_answer(
         Mode::PassGet | Mode::PassHead => Box::pin(pass::for_peer(world, &request))
             .await
             .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
+        Mode::Unused(never) => match never {},
         Mode::Delta => return Box::pin(dictionary::answer(world, &request, delta)).await,
-        Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {
+        Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {
             obtain(world, &request, &mut account).await.map(|representation| {
                 respond::to_peer(world, &request, representation, &mut account)
             })

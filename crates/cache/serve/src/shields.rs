@@ -3,7 +3,7 @@
 //! All nodes reach the same result from the distribution, the roster and the log.
 
 use control::State;
-use control::shields::{DEFAULT_KEY, SHIELDS_PROTOCOL, nearest_key, standby_key};
+use control::shields::{DEFAULT_KEY, nearest_key, standby_key};
 use model::origin::ShieldChoice;
 use model::{CacheKey, Member, NodeName, Origin, Region, Tier};
 use placement::{Shields, View};
@@ -21,14 +21,8 @@ pub(crate) enum Chosen {
 }
 
 impl Chosen {
-    /// The shields before `origin`, in a mesh whose oldest member speaks `protocol`.
-    pub(crate) fn before(
-        origin: &Origin,
-        state: &State,
-        view: &View,
-        protocol: Option<u16>,
-    ) -> Chosen {
-        let is_mixed = protocol.is_some_and(|oldest| oldest < SHIELDS_PROTOCOL);
+    /// The shields before `origin`.
+    pub(crate) fn before(origin: &Origin, state: &State, view: &View) -> Chosen {
         let measured = || state.nearest(&nearest_key(origin)?);
         let region = match &origin.shield {
             Some(ShieldChoice::Off) => return Chosen::Nobody,
@@ -38,7 +32,7 @@ impl Chosen {
             // Shares of a limit are fixed. With most of it in one region, the others would have too
             // little for their writes, and for all misses while that region is down.
             None if origin.requests_max.is_some() => None,
-            None if is_mixed || view.shield_regions().nth(1).is_none() => None,
+            None if view.shield_regions().nth(1).is_none() => None,
             None => measured().or_else(|| via_region(origin, view)).or(state.nearest(DEFAULT_KEY)),
         };
         region.cloned().map_or(Chosen::All, Chosen::Of)

@@ -17,7 +17,6 @@ use std::sync::Arc;
 use caching::{ByteRange, Condition, Part, Ranged};
 use control::PurgeStatus;
 use ports::account::Record;
-use wire::exchange::Mode;
 
 use crate::buffer::Absent;
 use crate::buffer::download::Download;
@@ -86,18 +85,17 @@ fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
 }
 
 /// The bytes that a peer gets in one response, if that is more than one slice: those of a download,
-/// which the origin may be unable to send again. An older node cannot join slices by a date.
+/// which the origin may be unable to send again.
 /// A peer that joins the download of a range gets one slice, and the rest from the owners of runs.
 pub(crate) fn streamed_to_peer(request: &CacheRequest, sliced: &Sliced) -> Option<ByteRange> {
     let wanted = *ranges(&sliced.manifest, request).first()?;
     let (first, last) = (caching::slice_of(wanted.first), caching::slice_of(wanted.last));
-    let has_joined = request.mode != Mode::Legacy && !sliced.is_own_fetch;
+    let has_joined = !sliced.is_own_fetch;
     let is_arriving = sliced
         .download
         .as_ref()
         .is_some_and(|download| download.reaches(last) && !(has_joined && download.is_of_range()));
-    let cannot_join = request.mode == Mode::Legacy && sliced.manifest.is_dated();
-    (first < last && (is_arriving || cannot_join)).then_some(wanted)
+    (first < last && is_arriving).then_some(wanted)
 }
 
 /// Whether what was `found` is a manifest, and the requested slice is stored or may be arriving.

@@ -80,13 +80,11 @@ pub fn answer(world: &World, from: NodeName, request: Request) -> BoxFuture<'_, 
     })
 }
 
-/// Whether `peer` answers a probe within `timeout`. An older node cannot, and passes.
+/// Whether `peer` answers a probe within `timeout`.
 pub(crate) async fn probe(world: &World, peer: &NodeName, timeout: Duration) -> bool {
     let probe = async {
-        match world.peers.transfer(peer, Request::Probe).await? {
-            (Response::Unsupported, _) => Some(()),
-            (_, body) => collect(world, body, CHUNK_BYTES_MAX as u64, |_| timeout).await.map(drop),
-        }
+        let (_, body) = world.peers.transfer(peer, Request::Probe).await?;
+        collect(world, body, CHUNK_BYTES_MAX as u64, |_| timeout).await
     };
     before(world, timeout, probe.boxed()).await.is_some()
 }

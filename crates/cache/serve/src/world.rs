@@ -111,8 +111,7 @@ impl World {
 
     /// The shields before `origin`.
     pub(crate) fn shields(&self, origin: &Origin) -> Chosen {
-        let protocol = self.members.oldest_member_protocol();
-        Chosen::before(origin, &self.ledger.state(), &self.members.mesh().view, protocol)
+        Chosen::before(origin, &self.ledger.state(), &self.members.mesh().view)
     }
 
     /// The same, or the standby region while none of them is fit to fetch `key`.
@@ -127,9 +126,9 @@ impl World {
         )
     }
 
-    /// Whether no member is known to speak an older protocol.
-    pub fn all_speak(&self, protocol: u16) -> bool {
-        self.members.oldest_member_protocol().is_none_or(|oldest| oldest >= protocol)
+    /// Whether no member is known to speak a protocol before `N`.
+    pub fn all_speak<const N: u16>(&self) -> bool {
+        self.members.oldest_member_protocol().is_none_or(model::protocol::has::<N>)
     }
 
     /// The id of a request, which gets one if it has none yet.

@@ -6,7 +6,6 @@ use http::header::{LOCATION, RANGE, VARY};
 use http::{HeaderValue, StatusCode};
 use model::behavior::Methods;
 use model::image::{Fit, Format, Transform};
-use model::protocol::IMAGE_URLS_PROTOCOL;
 use model::{Attributes, CacheBehavior, Path};
 use policy::Denied;
 use policy::image::ImageRequest;
@@ -94,9 +93,6 @@ pub(crate) fn take_parameters(
     if let Some(transform) = &mut wanted.transform {
         transform.has_nextjs_lifetime =
             is_nextjs && !transform.is_optional() && !is_guarded(request);
-        if *transform != transform.without_flags() && !world.all_speak(IMAGE_URLS_PROTOCOL) {
-            *transform = transform.without_flags();
-        }
     }
     let ViewerRequest { resolved, nextjs_url, headers, sent, .. } = request;
     if (wanted.is_negotiated || wanted.transform.is_some())

@@ -29,14 +29,8 @@ pub(crate) fn choose(world: &World, request: &mut ViewerRequest) -> Option<PoolC
     let name = name?;
     let site = &resolved.distribution;
     let secret = *world.ledger.state().secret();
-    let has_older_edges = !world.all_speak(pool::COOKIE_PROTOCOL);
-    let own = site.origins_of(resolved.behavior()).find_map(|member| {
-        let mark = pool::mark(member);
-        // The cookie of an older edge can be guessed, so it only leads where new viewers go too.
-        let takes_older = has_older_edges || !member.backup && !member.drain;
-        let is_named = present? == pool::cookie_value(&secret, site, mark);
-        (is_named || takes_older && present? == mark).then_some(mark)
-    });
+    let mut marks = site.origins_of(resolved.behavior()).map(pool::mark);
+    let own = marks.find(|mark| present == Some(pool::cookie_value(&secret, site, *mark)));
     // If its member is gone, all requests of a viewer still go to the same other one.
     let own = own.or(present.and(Some(0)));
     let mark = serve::origin::member_for(world, resolved, own, party, *scheme == Scheme::Https)?;
@@ -62,10 +56,7 @@ impl PoolCookie {
             response.headers.unpacked().remove(SET_COOKIE);
             mark = self.chosen;
         }
-        let value = match world.all_speak(pool::COOKIE_PROTOCOL) {
-            true => pool::cookie_value(world.ledger.state().secret(), site, mark),
-            false => mark,
-        };
+        let value = pool::cookie_value(world.ledger.state().secret(), site, mark);
         if self.present != Some(value) {
             let cookie = pool::set_cookie(&self.name, value, scheme);
             response.headers.unpacked().append(SET_COOKIE, cookie);

@@ -43,8 +43,6 @@ const LAST_TICKS: u32 = 12;
 const BATCH: usize = 32;
 /// Bytes of an example URL.
 const EXAMPLE_BYTES_MAX: usize = 200;
-/// The first protocol whose nodes can decode the kind `not-forwarded`.
-const NOT_FORWARDED_PROTOCOL: u16 = 5;
 
 /// Begins to rehearse `batch`. Its calls of `functions` count for no site.
 pub fn start_rehearsal(
@@ -155,12 +153,7 @@ fn note(
     if !compare::changes_site(current, candidate) {
         differences.extend(contents.shared_key(job, current, candidate));
     }
-    let has_old_nodes =
-        world.members.oldest_protocol().is_some_and(|it| it < NOT_FORWARDED_PROTOCOL);
-    for mut difference in differences {
-        if has_old_nodes && difference.kind == FindingKind::NotForwarded {
-            difference.kind = FindingKind::OtherPath;
-        }
+    for difference in differences {
         let mut example = format!("{}{}", job.observation.host, path.without_query());
         example.truncate(example.floor_char_boundary(EXAMPLE_BYTES_MAX));
         let paths = format!("{}*", evidence::directory(&path));

@@ -9,10 +9,7 @@ use model::{CacheBehavior, CacheKey, Distribution, Host, Origin, RequestHeaders,
 use crate::cookies;
 use crate::verdict::Scheme;
 
-/// Edges before this protocol do not know [`cookie_value`].
-pub const COOKIE_PROTOCOL: u16 = 6;
-
-/// Stands for a member between tiers. Before [`COOKIE_PROTOCOL`], also in its cookie.
+/// Stands for a member between tiers.
 pub fn mark(member: &Origin) -> u64 {
     CacheKey::of(&[b"member", member.id.as_bytes()]).ring_point()
 }

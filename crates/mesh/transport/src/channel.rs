@@ -50,19 +50,18 @@ impl Channel {
     pub(crate) fn opened(
         send: SendStream,
         receive: RecvStream,
-        protocol: u16,
         rtt: Duration,
         pulse: Option<Listener>,
     ) -> Channel {
         let mut receiver = Receiver::new(receive, None);
         (receiver.rtt, receiver.pulse) = (rtt, pulse);
-        Channel { sender: Sender::new(send, protocol), receiver }
+        Channel { sender: Sender::new(send), receiver }
     }
 
     /// A channel for the side that accepts the stream, which must send a verdict.
-    pub(crate) fn accepted(send: SendStream, receive: RecvStream, protocol: u16) -> Channel {
+    pub(crate) fn accepted(send: SendStream, receive: RecvStream) -> Channel {
         let receiver = Receiver::new(receive, Some(Verdict::Admitted));
-        Channel { sender: Sender::new(send, protocol), receiver }
+        Channel { sender: Sender::new(send), receiver }
     }
 }
 
@@ -76,7 +75,6 @@ pub struct Sender {
     /// What the next write begins with: each takes the lock of the connection, and wakes its task.
     queued: Vec<u8>,
     progress: Progress,
-    protocol: u16,
     /// Bytes that may still be written before the stream loses its priority.
     urgent_bytes: Option<usize>,
     /// The reports of the connection, if it has any.
@@ -157,18 +155,12 @@ impl Sender {
         }
     }
 
-    /// The protocol version of the connection, by which frames are encoded.
-    pub fn protocol(&self) -> u16 {
-        self.protocol
-    }
-
-    pub(crate) fn new(stream: SendStream, protocol: u16) -> Sender {
+    pub(crate) fn new(stream: SendStream) -> Sender {
         Sender {
             stream,
             first: None,
             queued: Vec::new(),
             progress: Progress::Whole,
-            protocol,
             urgent_bytes: Some(URGENT_BYTES_MAX),
             inbox: None,
             credit: None,
@@ -298,11 +290,11 @@ mod tests {
     /// Two ends of one stream, the first byte already read.
     async fn channels(pair: &Pair) -> (Channel, Channel) {
         let (send, receive) = pair.dialler.open_bi().await.unwrap();
-        let mut near = Channel::opened(send, receive, 3, Duration::ZERO, None);
+        let mut near = Channel::opened(send, receive, Duration::ZERO, None);
         near.sender.begin(Kind::Follow);
         near.sender.flush().await.unwrap();
         let (send, receive) = pair.acceptor.accept_bi().await.unwrap();
-        let mut far = Channel::accepted(send, receive, 3);
+        let mut far = Channel::accepted(send, receive);
         assert_eq!(far.receiver.kind().await.unwrap(), Kind::Follow);
         (near, far)
     }

@@ -138,7 +138,7 @@ impl Host {
             STREAMS_MAX,
             || connection.accept_bi(),
             |(send, receive)| {
-                let mut channel = Channel::accepted(send, receive, guest.peer.protocol);
+                let mut channel = Channel::accepted(send, receive);
                 channel.sender.inbox = inbox.clone();
                 Arc::clone(self).two_way(Arc::clone(guest), connection.clone(), channel)
             },

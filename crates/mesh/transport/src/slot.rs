@@ -39,8 +39,7 @@ impl Link {
     pub(crate) async fn open(&self, kind: Kind) -> Result<Channel, LinkError> {
         let (send, receive) = self.connection.open_bi().await.map_err(LinkError::Lost)?;
         let listener = self.pulse.as_ref().and_then(Pulse::listener);
-        let mut channel =
-            Channel::opened(send, receive, self.peer.protocol, self.connection.rtt(), listener);
+        let mut channel = Channel::opened(send, receive, self.connection.rtt(), listener);
         channel.sender.begin(kind);
         channel.receiver.outbox = self.outbox.clone();
         Ok(channel)
@@ -75,7 +74,7 @@ impl Link {
     /// Sends one message that has no answer.
     pub(crate) async fn cast(&self, kind: Kind, message: Bytes) -> Result<(), LinkError> {
         let stream = self.connection.open_uni().await.map_err(LinkError::Lost)?;
-        let mut sender = Sender::new(stream, self.peer.protocol);
+        let mut sender = Sender::new(stream);
         sender.begin(kind);
         sender.message(message).await
     }

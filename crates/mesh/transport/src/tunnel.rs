@@ -36,8 +36,6 @@ use line::Line;
 
 /// A connector's memory for the windows of downloads.
 const CONNECTOR_WINDOW_BYTES: u64 = 64 * 1024 * 1024;
-/// Streams of a tunnel have no protocol of the mesh.
-const NO_PROTOCOL: u16 = 0;
 /// Short enough that one lost packet is no silence.
 const HEARTBEAT: Duration = Duration::from_millis(300);
 
@@ -101,7 +99,7 @@ impl Applicant {
         let read = async {
             let (send, mut receive) = connection.accept_bi().await.ok()?;
             let hello = receive.read_to_end(TUNNEL_MESSAGE_BYTES_MAX).await.ok()?;
-            Some((ConnectorHello::decode(&hello).ok()?, Sender::new(send, NO_PROTOCOL)))
+            Some((ConnectorHello::decode(&hello).ok()?, Sender::new(send)))
         };
         let (hello, updates) = timeout(HANDSHAKE, read).await.ok()??;
         connection.set_max_concurrent_bi_streams(VarInt::from_u32(0));
@@ -150,7 +148,7 @@ impl Downlink {
     /// `is_confirmed` first, which takes a round trip and a connector with heartbeats.
     pub async fn open(&self, is_confirmed: bool) -> Result<Pipe, LinkError> {
         let (send, receive) = self.connection.open_bi().await.map_err(LinkError::Lost)?;
-        let mut channel = Channel::opened(send, receive, NO_PROTOCOL, self.rtt(), None);
+        let mut channel = Channel::opened(send, receive, self.rtt(), None);
         channel.receiver.outbox = Some(self.outbox.clone());
         if is_confirmed {
             channel.sender.announce().await?;
@@ -364,7 +362,7 @@ impl Uplink {
                 biased;
                 accepted = self.connection.accept_bi() => {
                     let Ok((send, receive)) = accepted else { return };
-                    let mut channel = Channel::accepted(send, receive, NO_PROTOCOL);
+                    let mut channel = Channel::accepted(send, receive);
                     channel.sender.inbox = Some(inbox.clone());
                     channel.sender.admit();
                     open.push(self.relay(channel, &connect));

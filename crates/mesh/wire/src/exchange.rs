@@ -17,15 +17,15 @@ use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, TAGS_MAX};
 use model::{Authority, DistributionName, LogPosition, Path};
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::codec::{self, Malformed};
+use crate::codec::{self, Malformed, Never};
 
 pub use question::{AcceptStale, DeltaRequest, Mode, Question, Selection};
 
 /// Who may get a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Privacy {
-    /// One of the two nodes speaks an older protocol.
-    Unknown,
+    #[doc(hidden)]
+    Unused(Never),
     /// It is a shared copy, whatever credentials the request had.
     Shared,
     /// It is not shared, but may be based on a copy, or be the same as one.
@@ -224,34 +224,14 @@ struct HeadWire<'a> {
 
 #[derive(Serialize, Deserialize)]
 enum AnswerWire<'a> {
-    Response(#[serde(borrow)] HeadWire<'a>),
+    Unused(Never),
     Behind(LogPosition),
     Failed(u8),
     Hint { status: u16, headers: Fields<'a> },
-    ResponseFor(HeadWire<'a>, Privacy),
+    Response(#[serde(borrow)] HeadWire<'a>, Privacy),
 }
 
 impl Answer {
-    /// The nearest answer that a peer with this `protocol` can decode.
-    pub fn for_protocol(self, protocol: u16) -> Answer {
-        match self {
-            Answer::Failed(Failure::LargeHead) if protocol < 4 => {
-                Answer::Failed(Failure::Unreachable)
-            }
-            Answer::Failed(Failure::ServerError | Failure::OverBudget) if protocol < 4 => {
-                Answer::Failed(Failure::Overloaded)
-            }
-            Answer::Failed(Failure::NotCached | Failure::Image(_)) if protocol < 6 => {
-                Answer::Failed(Failure::TimedOut)
-            }
-            Answer::Failed(Failure::Duplicate) if protocol < 6 => Answer::Failed(Failure::Crowded),
-            Answer::Failed(Failure::Redirect) if protocol < 7 => {
-                Answer::Failed(Failure::Unreachable)
-            }
-            answer => answer,
-        }
-    }
-
     /// The answer's head as one frame.
     pub fn encode(&self) -> Bytes {
         codec::encode_within(
@@ -259,10 +239,7 @@ impl Answer {
             &match self {
                 Answer::Behind(applied) => AnswerWire::Behind(*applied),
                 Answer::Failed(failure) => AnswerWire::Failed(failure.code()),
-                Answer::Response(head) => match head.privacy {
-                    Privacy::Unknown => AnswerWire::Response(head.to_wire()),
-                    privacy => AnswerWire::ResponseFor(head.to_wire(), privacy),
-                },
+                Answer::Response(head) => AnswerWire::Response(head.to_wire(), head.privacy),
             },
         )
     }
@@ -299,8 +276,8 @@ impl Opening {
                 let failure = Failure::ALL.get(usize::from(code));
                 Answer::Failed(*failure.ok_or(Malformed::Value("failure"))?)
             }
-            AnswerWire::Response(head) => Answer::Response(head.read(frame, Privacy::Unknown)?),
-            AnswerWire::ResponseFor(head, privacy) => Answer::Response(head.read(frame, privacy)?),
+            AnswerWire::Response(head, privacy) => Answer::Response(head.read(frame, privacy)?),
+            AnswerWire::Unused(never) => match never {},
         }))
     }
 }
@@ -400,13 +377,10 @@ mod tests {
     }
 
     #[test]
-    fn only_protocol_6_is_asked_for_stale_copies() {
+    fn wish_for_stale_copies_travels() {
         for accept_stale in [AcceptStale::WhileRevalidating, AcceptStale::AlsoOnError] {
             let asked = Question { accept_stale, ..question() };
-            assert_eq!(Question::decode(&asked.encode_for(6).unwrap()).unwrap(), asked);
-            (2..6).for_each(|older| {
-                assert_eq!(asked.encode_for(older), question().encode_for(older))
-            });
+            assert_eq!(Question::decode(&asked.encode()).unwrap(), asked);
         }
     }
 
@@ -425,29 +399,13 @@ mod tests {
 
     #[test]
     fn viewer_port_travels_in_the_host_and_never_as_a_header() {
-        let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
-        let mut asked = legacy.clone();
+        let mut asked = question();
         asked.headers.metadata.port = Some(8080);
         let frame = asked.encode();
         assert_eq!(Question::decode(&frame).unwrap(), asked);
-        let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+        let (wire, ..): (QuestionWire, Mode, Option<u64>) =
+            codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
         assert_eq!((wire.host, wire.headers.len()), ("shop.example:8080", 2));
-        // As an older edge passes on what its viewer made up.
-        wire.host = "shop.example";
-        wire.headers.push((Raw(b"shoal-port"), Raw(b"666")));
-        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), legacy);
-    }
-
-    #[test]
-    fn raw_query_mark_that_an_older_node_passed_on_is_dropped() {
-        let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
-        let mut asked = Question { tier: Tier::Regional, ..legacy.clone() };
-        asked.headers.metadata.has_raw_query = true;
-        let frame = asked.encode();
-        assert!(Question::decode(&frame).unwrap().headers.metadata.has_raw_query);
-        let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
-        wire.tier = Tier::Shield as u8;
-        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), legacy);
     }
 
     #[test]
@@ -455,8 +413,6 @@ mod tests {
         let value = HeaderValue::from_static;
         let old_path = Path::parse("/old.js").unwrap();
         let mut asked = Question {
-            mode: Mode::Legacy,
-            hedge_id: None,
             version: RolloutId(12),
             selection: Some(Box::new(Selection {
                 path_pattern: value("/a/*"),
@@ -481,7 +437,8 @@ mod tests {
         };
         let frame = asked.encode();
         assert_eq!(Question::decode(&frame).unwrap(), asked);
-        let wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+        let (wire, ..): (QuestionWire, Mode, Option<u64>) =
+            codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
         let text = |Raw(bytes): &Raw<'_>| String::from_utf8(bytes.to_vec()).unwrap();
         let lines = wire.headers[2..].iter().map(|(name, value)| text(name) + ":" + &text(value));
         let released = [
@@ -500,27 +457,13 @@ mod tests {
     }
 
     #[test]
-    fn older_peer_gets_no_mode_and_no_pass() {
-        let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
-        let frame = question().encode_for(3).unwrap();
-        assert!(codec::decode::<QuestionWire>(&frame, FRAME_BYTES_MAX).is_ok());
-        assert_eq!(Question::decode(&frame).unwrap(), legacy);
-        let pass = Question { mode: Mode::PassHead, ..question() };
-        assert_eq!(pass.encode_for(3), None);
-        assert_eq!(Question { mode: Mode::Cached, ..question() }.encode_for(3), None);
-        assert_eq!(Question::decode(&pass.encode_for(4).unwrap()).unwrap(), pass);
-    }
-
-    #[test]
-    fn paths_before_a_rewrite_travel_since_protocol_5() {
+    fn paths_before_a_rewrite_travel() {
         let with = |count| Question {
             rewritten_from: vec![Path::parse("/old?a").unwrap(); count],
             ..question()
         };
-        assert_eq!(Question::decode(&with(9).encode_for(5).unwrap()).unwrap(), with(9));
+        assert_eq!(Question::decode(&with(9).encode()).unwrap(), with(9));
         assert!(Question::decode(&with(10).encode()).is_err());
-        assert_eq!(with(1).encode_for(4), question().encode_for(4));
-        assert_eq!(question().encode_for(5), question().encode_for(4));
     }
 
     #[test]
@@ -535,24 +478,10 @@ mod tests {
             trail: "shield-1; fwd=miss".into(),
             privacy: Privacy::Private,
         };
-        let legacy = Answer::Response(AnswerHead { privacy: Privacy::Unknown, ..head.clone() });
         let failures = Failure::ALL.map(Answer::Failed);
-        let all = [Answer::Response(head), legacy, Answer::Behind(LogPosition::new(0, 9))];
+        let all = [Answer::Response(head), Answer::Behind(LogPosition::new(0, 9))];
         for answer in all.into_iter().chain(failures) {
             assert_eq!(Answer::decode(&answer.encode()).unwrap(), answer);
-        }
-    }
-
-    #[test]
-    fn older_peer_gets_only_failures_that_it_knows() {
-        for failure in Failure::ALL {
-            for (protocol, newest) in [(3, 5), (4, 8), (5, 8), (6, 14)] {
-                let frame = Answer::Failed(failure).for_protocol(protocol).encode();
-                let wire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
-                let AnswerWire::Failed(code) = wire else { panic!("{failure:?}") };
-                assert!(code <= newest, "{failure:?}");
-                assert_eq!(code == failure.code(), failure.code() <= newest, "{failure:?}");
-            }
         }
     }
 
@@ -579,44 +508,44 @@ mod tests {
 
     #[test]
     fn a_trail_that_could_split_a_header_is_refused() {
-        let wire = AnswerWire::Response(HeadWire {
-            status: 200,
-            headers: vec![],
-            as_of: LogPosition::ZERO,
-            age_ms: 0,
-            proof_age_ms: 0,
-            body_bytes: None,
-            trail: "a\r\nb: c",
-        });
+        let wire = AnswerWire::Response(
+            HeadWire {
+                status: 200,
+                headers: vec![],
+                as_of: LogPosition::ZERO,
+                age_ms: 0,
+                proof_age_ms: 0,
+                body_bytes: None,
+                trail: "a\r\nb: c",
+            },
+            Privacy::Shared,
+        );
         assert!(Answer::decode(&codec::encode(&wire)).is_err());
     }
 
     #[test]
-    fn only_protocol_6_is_asked_for_a_size_of_an_image() {
+    fn size_of_an_image_travels() {
         let mut asked = question();
         asked.headers.metadata.image = model::image::Transform::parse("64,0,contain,75,webp");
-        assert_eq!(Question::decode(&asked.encode_for(6).unwrap()).unwrap(), asked);
-        assert_eq!(asked.encode_for(5), None);
+        assert_eq!(Question::decode(&asked.encode()).unwrap(), asked);
     }
 
     #[test]
-    fn only_protocol_7_is_asked_for_the_target_of_a_redirect() {
+    fn target_of_a_redirect_travels() {
         use model::redirect::{Accepts, Location, RedirectTarget};
         for accepts in [Accepts::Any, Accepts::Nothing, Accepts::Etag("\"1\"".parse().unwrap())] {
             let location = Location::parse("https://b.example:8443/%7e?s=%2f").unwrap();
             let mut question = question();
             let target = RedirectTarget { location, accepts };
             question.headers.metadata.redirect_target = Some(Arc::new(target));
-            assert_eq!(Question::decode(&question.encode_for(7).unwrap()).unwrap(), question);
-            assert_eq!(question.encode_for(6), None);
+            assert_eq!(Question::decode(&question.encode()).unwrap(), question);
         }
     }
 
     #[test]
-    fn only_protocol_7_is_asked_to_add_the_tags_of_a_source() {
+    fn tags_of_a_source_travel() {
         let mut question = question();
         question.headers.metadata.source_tags = Some(Arc::new("a b".parse().unwrap()));
-        assert_eq!(Question::decode(&question.encode_for(7).unwrap()).unwrap(), question);
-        assert_eq!(question.encode_for(6), None);
+        assert_eq!(Question::decode(&question.encode()).unwrap(), question);
     }
 }

@@ -11,6 +11,7 @@ use model::rollout::RolloutId;
 use model::{Attributes, Host, Level, LogPosition, Party, Path, Region, Tier};
 use serde::Serialize;
 
+use crate::codec;
 use crate::exchange::{
     AcceptStale, Answer, AnswerHead, Failure, Finding, Hint, Mode, Privacy, Question,
 };
@@ -19,7 +20,6 @@ use crate::log::{Ask, Progressed, Told as Response};
 use crate::query::QueryError;
 use crate::regions::{Location, RegionsDigest};
 use crate::traffic::Health;
-use crate::{codec, transfer};
 
 /// Each line is a name and its bytes.
 const GOLDEN: &str = include_str!("../golden/variants-7.txt");
@@ -40,13 +40,13 @@ fn check_variants<T: Debug + Serialize>(enum_name: &str, variants: &[T]) {
 
 #[test]
 fn questions_keep_their_bytes() {
-    use Mode::{Alone, Cached, Collapse, Delta, Legacy, PassGet, PassHead, Run};
+    use Mode::{Alone, Cached, Collapse, Delta, PassGet, PassHead, Run};
     let attributes = Arc::new(Attributes {
         distribution: "shop".parse().unwrap(),
         host: Host::parse("a.example").unwrap(),
         path: Path::parse("/b").unwrap(),
     });
-    for mode in [Legacy, Collapse, Alone, PassGet, PassHead, Run, Cached, Delta] {
+    for mode in [Collapse, Alone, PassGet, PassHead, Run, Cached, Delta] {
         let question = Question {
             tier: Tier::Shield,
             attributes: attributes.clone(),
@@ -69,8 +69,8 @@ fn questions_keep_their_bytes() {
 
 #[test]
 fn answers_keep_their_bytes() {
-    use Privacy::{Private, Shared, Stale, Unknown, Unshared};
-    for privacy in [Unknown, Shared, Unshared, Private, Stale] {
+    use Privacy::{Private, Shared, Stale, Unshared};
+    for privacy in [Shared, Unshared, Private, Stale] {
         let head = AnswerHead {
             status: StatusCode::OK,
             headers: HeaderMap::new(),
@@ -140,8 +140,6 @@ fn responses_that_can_be_unsupported_keep_their_bytes() {
         Location::Unsupported,
     ];
     check_variants("Location", &locations);
-    // `transfer-6.hex` has the other variants.
-    check_variants("transfer::Response", &[transfer::Response::Unsupported]);
 }
 
 #[test]

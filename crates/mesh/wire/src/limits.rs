@@ -26,9 +26,6 @@ pub enum LimitMessage {
 }
 query!("limits", LimitMessage => Option<Grant>, LIMITS);
 
-/// The first protocol with [`LimitMessage::Comparison`].
-pub const COMPARISON_PROTOCOL: u16 = 6;
-
 /// How far a request without a viewer's credentials is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ComparisonStep {

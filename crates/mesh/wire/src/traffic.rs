@@ -6,7 +6,6 @@ use std::time::Duration;
 use model::DistributionName;
 use model::behavior::PathPattern;
 use model::evidence::Evidence;
-use model::limits::URL_BYTES_MAX;
 use model::traffic::{Counts, Period, Rank, Refusals, RuleCounts};
 use serde::{Deserialize, Serialize};
 

@@ -10,9 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
 
-/// The first protocol with transfers.
-pub const TRANSFERS_PROTOCOL: u16 = 6;
-
 /// What a node asks of another one's cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
@@ -63,8 +60,8 @@ pub enum Response {
     Stored,
     /// It has no room for that.
     NoRoom,
-    /// The connection has an older protocol.
-    Unsupported,
+    #[doc(hidden)]
+    Unused(crate::codec::Never),
     /// The entry is a list of `Vary` fields.
     Varies(Option<DistributionName>, Vec<String>),
     /// The entry has this head, and its body follows.

@@ -38,8 +38,6 @@ pub struct Wires {
     pub rtt: Mutex<Duration>,
     /// The RTTs in milliseconds from a node to another region's node, or to an origin's name.
     distances: Mutex<BTreeMap<(String, String), u64>>,
-    /// The protocol of all connections, if it is not the newest.
-    pub protocol: Mutex<Option<u16>>,
 }
 
 /// A question that was sent.
@@ -201,8 +199,7 @@ impl ports::Peers for End {
         wires.timeouts.lock().unwrap().push(timeout);
         let fault = wires.note(&self.from, to, question.tier);
         let world = wires.worlds.lock().unwrap()[to].clone();
-        let protocol = wires.protocol.lock().unwrap().unwrap_or(u16::MAX);
-        let question = Question::decode(&question.encode_for(protocol).unwrap()).unwrap();
+        let question = Question::decode(&question.encode()).unwrap();
         let from: NodeName = self.from.parse().unwrap();
         let is_far = wires.worlds.lock().unwrap()[&from].region != world.region;
         let delay = world.host.sleep(*wires.rtt.lock().unwrap() * u32::from(is_far));
@@ -227,7 +224,7 @@ impl ports::Peers for End {
                 }
             };
             let (answer, body) = serve::peer::answer(&world, from, question, interim).await;
-            let answer = Answer::decode(&answer.for_protocol(protocol).encode()).unwrap();
+            let answer = Answer::decode(&answer.encode()).unwrap();
             let body = body.into_stream();
             let body = match cut {
                 usize::MAX => body,

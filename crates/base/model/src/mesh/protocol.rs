@@ -5,6 +5,13 @@ pub const OLDEST: u16 = 7;
 /// The protocol of this release.
 pub const NEWEST: u16 = 8;
 
+/// Whether a node whose newest protocol is `newest` has what came with `N`. Every gate goes through
+/// this, and so stops compiling once all supported nodes pass it.
+pub const fn has<const N: u16>(newest: u16) -> bool {
+    const { assert!(N > OLDEST, "all nodes speak this protocol: delete the gate") };
+    newest >= N
+}
+
 /// The release whose newest protocol is `protocol`.
 pub fn release_of(protocol: u16) -> String {
     format!("0.{}", protocol.saturating_sub(1))

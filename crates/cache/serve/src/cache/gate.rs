@@ -344,10 +344,6 @@ impl<'a> Judge<'a> {
                     Arrival::Admitted(self.exception(proof))
                 }
                 (false, false) if head.headers.contains_key(AGE) => Arrival::FromBefore,
-                // A node before protocol 5 does not know the viewer's URL, and would send it again.
-                (false, false) if self.request.resolved.viewer_path().is_some() => {
-                    Arrival::FromBefore
-                }
                 (_, _) => Arrival::Overtaken,
             };
         }

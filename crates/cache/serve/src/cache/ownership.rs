@@ -39,7 +39,7 @@ impl Role {
         manifest: &Manifest,
         number: u64,
     ) -> Role {
-        match Route::is_spread(world, manifest, number) {
+        match placement::is_spread(number, manifest.last_slice()) {
             true => Role::of_key(world, request, &placement::run_key(&request.key, number)),
             false => Role::of_object(world, request),
         }

@@ -2,7 +2,6 @@
 //! a file once for a request without them, and anything else is fetched again.
 
 use model::Tags;
-use model::protocol::SHARING;
 use ports::Entry;
 
 use crate::cache_request::CacheRequest;
@@ -36,5 +35,5 @@ fn is_exempt(world: &World, request: &CacheRequest, entry: &Entry) -> bool {
 }
 
 fn is_beside_older_node(world: &World) -> bool {
-    world.members.oldest_protocol().is_some_and(|oldest| oldest < SHARING)
+    !world.members.oldest_protocol().is_none_or(model::protocol::has::<8>)
 }

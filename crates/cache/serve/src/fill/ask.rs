@@ -11,7 +11,6 @@ use futures_util::future::Either;
 use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
 use model::object::Head;
-use model::protocol::SHARING;
 use model::{Moment, NodeName, RequestHeaders, Tier};
 use ports::account::Source;
 use ports::resolved::Detour;
@@ -21,7 +20,6 @@ use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Qu
 use crate::buffer::FillBuffer;
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
 use crate::fill::sources::FillSource;
-use crate::legacy;
 use crate::origin::{self, Known};
 use crate::race::{best, within};
 use crate::route::Route;
@@ -31,9 +29,6 @@ use crate::world::World;
 /// How long the owner of a run waits for the object's owner. It is long, since giving up on a
 /// busy node costs a second origin fetch.
 const CACHE_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Older nodes would pass the mark of a background request on to the origin.
-const BACKGROUND_PROTOCOL: u16 = 6;
 
 /// What a source answered; `None` means that the next one must be asked.
 pub(crate) type Reply = Option<Result<Box<UpstreamResponse>, Failure>>;
@@ -162,7 +157,7 @@ async fn ask_itself(world: &Arc<World>, request: &CacheRequest, question: Questi
     let (answer, body) = (world.ask_self)(world.clone(), question, request.interim.clone()).await;
     let answer = PeerAnswer { answer, body: body.into_stream() };
     let name = world.name.clone();
-    reply(world, request, answer, (name, Tier::Shield), requested_at)
+    reply(world, answer, (name, Tier::Shield), requested_at)
 }
 
 /// Asks a peer.
@@ -183,7 +178,7 @@ pub(crate) async fn peer(
         false => origin::peer_timeout(&request.resolved, &request.headers),
     };
     match world.peers.ask(&name, question, timeout, request.interim.clone()).await {
-        Ok(answer) => reply(world, request, answer, (name, tier), requested_at),
+        Ok(answer) => reply(world, answer, (name, tier), requested_at),
         Err(PeerError::Unreachable(_)) => {
             world.members.doubt(&name);
             None
@@ -200,10 +195,8 @@ pub(crate) fn question(
     tier: Tier,
     mode: Mode,
 ) -> Question {
-    let is_understood = world.all_speak(BACKGROUND_PROTOCOL);
-    headers.metadata.is_background = request.is_background() && is_understood;
-    headers.metadata.is_admitted = headers.metadata.is_admitted && world.all_speak(SHARING);
-    headers.metadata.request_id.take_if(|_| !is_understood);
+    headers.metadata.is_background = request.is_background();
+    headers.metadata.is_admitted = headers.metadata.is_admitted && world.all_speak::<8>();
     let applied = request.applied.max(world.ledger.state().applied());
     let CacheRequest { since, party, slice, .. } = *request;
     Question {
@@ -226,7 +219,6 @@ pub(crate) fn question(
 
 fn reply(
     world: &World,
-    request: &CacheRequest,
     answer: PeerAnswer,
     (name, tier): (NodeName, Tier),
     requested_at: Moment,
@@ -235,11 +227,8 @@ fn reply(
         Answer::Behind(_) | Answer::Failed(Failure::Misdirected) => None,
         Answer::Failed(failure) => Some(Err(failure)),
         Answer::Response(said) => {
-            let AnswerHead { status, mut headers, as_of, age, proof_age, body_bytes, .. } = said;
+            let AnswerHead { status, headers, as_of, age, proof_age, body_bytes, .. } = said;
             let AnswerHead { trail, privacy, .. } = said;
-            if privacy == Privacy::Unknown {
-                legacy::drop_foreign_cookie(request, &trail, &mut headers);
-            }
             let head = Head {
                 status,
                 headers,

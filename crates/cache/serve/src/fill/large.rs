@@ -71,11 +71,7 @@ impl FillTask<'_> {
         };
         let headers = caching::fields_of_whole(&answer.head.headers, part.length);
         let whole = Head { status: StatusCode::OK, ..answer.head.with(headers) };
-        // An older node only sends a slice of what it shares.
-        let privacy = match answer.privacy {
-            Privacy::Unknown => Privacy::Shared,
-            privacy => privacy,
-        };
+        let privacy = answer.privacy;
         let is_small = part.is_whole() && part.length < SLICED_BYTES_MIN;
         let slices = (!is_small).then(|| self.slices(&whole, privacy, part)).flatten();
         if slices.is_some() || part.is_whole() && privacy != Privacy::Private {
@@ -95,7 +91,7 @@ impl FillTask<'_> {
         let terms = match privacy {
             // The other slices are only to be had by the manifest, whatever the request says.
             Privacy::Shared | Privacy::Stale => self.request.anonymous_terms(whole),
-            Privacy::Private | Privacy::Unshared | Privacy::Unknown => {
+            Privacy::Private | Privacy::Unshared => {
                 self.terms(whole, &self.request.storability(whole.status, &whole.headers), privacy)
             }
         };

@@ -196,7 +196,7 @@ impl<'a> FillTask<'a> {
         match privacy {
             Privacy::Private => self.request.terms_by(storability).and(Err(Unstorable::Partial)),
             Privacy::Shared | Privacy::Stale => self.request.shared_terms(storability),
-            Privacy::Unshared | Privacy::Unknown => self.request.terms_by(storability),
+            Privacy::Unshared => self.request.terms_by(storability),
         }
     }
 

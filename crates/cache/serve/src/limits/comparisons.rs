@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use http::StatusCode;
 use model::{CacheKey, DistributionName, NodeName, Party};
-use wire::limits::{COMPARISON_PROTOCOL, ComparisonStep, Grant, LimitMessage};
+use wire::limits::{ComparisonStep, Grant, LimitMessage};
 
 use crate::cache_request::CacheRequest;
 use crate::world::World;
@@ -168,9 +168,6 @@ impl Drop for ComparisonPermit<'_> {
 }
 
 async fn ask_owner(world: &World, request: &CacheRequest) -> Option<(NodeName, Grant)> {
-    if world.members.oldest_protocol().is_some_and(|it| it < COMPARISON_PROTOCOL) {
-        return None;
-    }
     let mesh = Arc::clone(&world.members.mesh());
     let owner = super::owner(world, &mesh, address(request.site(), request.party).as_bytes());
     let owner = owner.filter(|owner| **owner != world.name)?;

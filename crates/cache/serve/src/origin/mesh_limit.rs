@@ -11,7 +11,6 @@ use futures_util::FutureExt;
 use model::{CacheKey, Distribution, NodeName, Origin};
 use ports::{Host, Peers};
 use wire::origins::{OriginAddress, ReportLoad};
-use wire::relay::RELAY_PROTOCOL;
 
 use crate::origin::shields;
 use crate::world::World;
@@ -45,8 +44,7 @@ pub(super) fn keep_reporting(
     is_pages: bool,
     limit: &Arc<KindLimit>,
 ) {
-    let has_peers =
-        || world.members.mesh().view.members().len() > 1 && world.all_speak(RELAY_PROTOCOL);
+    let has_peers = || world.members.mesh().view.members().len() > 1;
     if limit.is_reported.load(Ordering::Relaxed) || !has_peers() {
         return;
     }

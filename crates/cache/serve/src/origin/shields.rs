@@ -20,7 +20,7 @@ pub fn shields_before(world: &World, origin: &Origin) -> String {
 
 /// The region of the shields before `origin`, if they are those of one.
 pub fn shield_region(origin: &Origin, state: &State, members: &dyn Members) -> Option<Region> {
-    match Chosen::before(origin, state, &members.mesh().view, members.oldest_member_protocol()) {
+    match Chosen::before(origin, state, &members.mesh().view) {
         Chosen::Of(region) => Some(region),
         Chosen::All | Chosen::Nobody => None,
     }

@@ -12,7 +12,6 @@ use model::{CacheKey, NodeName, Origin, Path};
 use ports::resolved::Resolved;
 use ports::{Host, Peers, authenticates_connection};
 use wire::origins::{Endpoint, GetOriginRtt, OriginAddress};
-use wire::relay::RELAY_PROTOCOL;
 
 use crate::origin::outgoing::Outgoing;
 use crate::origin::relay::Relay;
@@ -111,7 +110,7 @@ fn is_short(origin: &Origin, outgoing: &Outgoing) -> bool {
 
 /// The shield that would relay for this node. One beside this node is no nearer to the origin.
 fn candidate(world: &World, origin: &Origin) -> Option<NodeName> {
-    if !may_relay_for(origin) || !world.all_speak(RELAY_PROTOCOL) {
+    if !may_relay_for(origin) {
         return None;
     }
     let key = CacheKey::of(&[origin.server().as_bytes(), world.name.as_str().as_bytes()]);

@@ -6,11 +6,10 @@ use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
 use http::{HeaderValue, StatusCode};
 use model::fields::stored;
 use ports::{Account, Body};
-use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
+use wire::exchange::{Answer, AnswerHead, Failure};
 
 use crate::cache_request::CacheRequest;
 use crate::cache_status;
-use crate::legacy;
 use crate::representation::{Form, Representation};
 use crate::slice::{self, assemble};
 use crate::world::World;
@@ -65,12 +64,7 @@ fn head(
     let now = world.host.now();
     let mut headers = representation.take_headers();
     stored::set_rewritten_from(&mut headers, &[]);
-    let privacy = if request.mode == Mode::Legacy {
-        legacy::make_vary_explicit(request, &mut headers);
-        Privacy::Unknown
-    } else {
-        representation.privacy()
-    };
+    let privacy = representation.privacy();
     let head = representation.head();
     AnswerHead {
         status: head.status,

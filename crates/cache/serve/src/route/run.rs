@@ -23,17 +23,10 @@ impl Route {
         manifest: &Manifest,
         number: u64,
     ) -> Route {
-        match request.mode != Mode::Run && Route::is_spread(world, manifest, number) {
+        match request.mode != Mode::Run && placement::is_spread(number, manifest.last_slice()) {
             true => Route::of_run(world, request, number, below(request.tier)),
             false => Route::plan(world, request),
         }
-    }
-
-    /// Whether it belongs to the owners of its run. Older nodes look for all slices at the object's
-    /// owners, so none are spread while one of them is alive.
-    pub(crate) fn is_spread(world: &World, manifest: &Manifest, number: u64) -> bool {
-        placement::is_spread(number, manifest.last_slice())
-            && world.members.oldest_protocol().is_none_or(|oldest| oldest >= Mode::RUNS_SINCE)
     }
 
     /// The owners of the run with slice `number` in the tiers above `tier`, and the origin.

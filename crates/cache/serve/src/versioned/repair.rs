@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::NodeName;
 use model::sort::CollectTree;
-use wire::transfer::{Cursor, HandOver, TRANSFERS_PROTOCOL};
+use wire::transfer::{Cursor, HandOver};
 
 use crate::transfer::offer::{self, Reason};
 use crate::world::World;
@@ -73,9 +73,6 @@ fn running_owners(world: &World) -> BTreeMap<NodeName, u64> {
 async fn offer_versioned(world: &World, reason: Reason, pause: Duration) -> bool {
     if !offer::has_versioned_files(world) || world.members.mesh().view.members().len() == 1 {
         return true;
-    }
-    if world.members.oldest_protocol().is_some_and(|oldest| oldest < TRANSFERS_PROTOCOL) {
-        return false;
     }
     let mut request = HandOver { cursor: Cursor::default(), bytes_max: REPAIR_BYTES_PER_TICK };
     let mut is_done = true;

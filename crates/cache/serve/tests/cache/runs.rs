@@ -133,24 +133,6 @@ fn first_request_of_a_node_finds_a_slice_at_the_owner_of_its_run() {
 }
 
 #[test]
-fn slices_on_the_former_owners_disk_are_not_fetched_again_after_an_upgrade() {
-    let (lab, large) = serving(Lab::of(&MESH));
-    lab.set_oldest_protocol(3);
-    prime(&lab, "e1");
-    assert_whole(&ask(&lab, "e1", ALL), &large);
-    let (regional, shield) =
-        (lab.owner(Tier::Regional, "/big", 0), lab.owner(Tier::Shield, "/big", 0));
-    assert_eq!([&regional, &shield].map(|name| stored_slices(&lab, name)), [48, 48]);
-    lab.set_oldest_protocol(4);
-    lab.leave_memory(&shield).disk_gate.open();
-    lab.bury(&regional);
-    lab.wait(61);
-    assert_whole(&ask(&lab, "e2", ALL), &large);
-    assert_eq!((lab.origin.count(), lab.origin.sent_bytes()), (49, large.length), "one 304");
-    assert!(SHIELDS.iter().all(|name| stored_slices(&lab, name) > 0));
-}
-
-#[test]
 fn unreachable_owner_costs_no_error() {
     for name in REGIONALS.into_iter().chain(SHIELDS) {
         let (lab, large) = serving(Lab::of(&MESH));

@@ -83,11 +83,8 @@ fn origin_without_shield_uses_the_logged_regions_once_all_members_do() {
     lab.bury("s-us");
     assert_eq!(askers(&lab), "s-eu", "the standby, not the next by name");
     lab.revive("s-us");
-    lab.set_oldest_protocol(5);
-    assert_eq!(askers(&lab), ALL);
-    lab.set_oldest_protocol(6);
     place(&lab, DEFAULT_KEY, "ap");
-    assert_eq!(askers(&lab), "s-ap", "what the older member has skipped is discarded");
+    assert_eq!(askers(&lab), "s-ap", "a new default discards what was measured");
 }
 
 #[test]

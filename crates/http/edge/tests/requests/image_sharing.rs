@@ -268,11 +268,3 @@ fn optimizer_is_not_asked_past_a_guard_or_for_a_rewritten_source() {
         assert_eq!(get(&lab, NEXTJS, "").body(), "image-damaged");
     }
 }
-
-#[test]
-fn older_node_gets_only_the_transform_that_it_knows() {
-    let lab = lab("cache-control:max-age=0|etag:\"1\"", "one");
-    lab.set_oldest_protocol(6);
-    let viewer = get(&lab, NEXTJS, "");
-    assert!(is_resized(&viewer) && viewer.header("cache-control") == "max-age=0");
-}

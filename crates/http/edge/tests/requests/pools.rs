@@ -173,10 +173,9 @@ fn response_of_a_backup_or_drained_member_is_for_its_viewer_alone() {
         let before = lab("cookie", plain());
         let of_a = || (0..).map(|seed| post(&before, seed, "")).find(|it| it.body() == "a");
         let cookie = cookie_of(&of_a().unwrap());
-        before.set_oldest_protocol(5);
-        let guessed = cookie_of(&of_a().unwrap());
-        before.set_oldest_protocol(6);
-        assert_eq!(cookie_of(&post(&before, 0, &guessed)), cookie, "an upgrade moves nobody");
+        let site = before.world("e1").ledger.state().distributions().next().unwrap().clone();
+        let (name, _) = cookie.split_once('=').unwrap();
+        let guessed = format!("{name}={:016x}", policy::pool::mark(&site.origins[0]));
 
         let lab = lab("cookie", [json!({ key: true }), json!({}), json!({ "drain": true })]);
         lab.origin.otherwise(|seen| Reply::new("cache-control:public, max-age=60", &seen.to));

@@ -322,21 +322,18 @@ fn rehearsal_warns_if_passed_requests_lose_cookies_or_parameters() {
     let nothing = json!({ "cookies": "none", "query_strings": "none" });
     let candidate =
         (json!({}), json!({ "cache_policy": disabled, "origin_request_policy": nothing }));
-    for (protocol, kind) in [(5, FindingKind::NotForwarded), (4, FindingKind::OtherPath)] {
-        let lab = lab(&(json!({}), json!({ "cache_policy": disabled })), "");
-        lab.set_oldest_protocol(protocol);
-        let request = Request::get("/a?order=1&s3cret", "cookie:session=alice");
-        let (found, _) = rehearse(&lab, &candidate, || request.send(&lab));
-        let finding = |names: &str| Difference {
-            severity: Severity::Warning,
-            kind,
-            detail: format!("the origin would no longer get the {names}"),
-        };
-        assert_eq!(
-            found,
-            ["cookie `session`", "query parameters `order`, (one without a value)"].map(finding)
-        );
-    }
+    let lab = lab(&(json!({}), json!({ "cache_policy": disabled })), "");
+    let request = Request::get("/a?order=1&s3cret", "cookie:session=alice");
+    let (found, _) = rehearse(&lab, &candidate, || request.send(&lab));
+    let finding = |names: &str| Difference {
+        severity: Severity::Warning,
+        kind: FindingKind::NotForwarded,
+        detail: format!("the origin would no longer get the {names}"),
+    };
+    assert_eq!(
+        found,
+        ["cookie `session`", "query parameters `order`, (one without a value)"].map(finding)
+    );
 }
 
 #[test]

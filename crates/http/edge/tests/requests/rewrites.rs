@@ -50,17 +50,6 @@ fn purged_content_does_not_return_with_an_older_configuration() {
 }
 
 #[test]
-fn tiers_of_protocol_4_are_bypassed_if_they_send_what_was_purged() {
-    let lab = rewriting();
-    *lab.wires.protocol.lock().unwrap() = Some(4);
-    lab.get("e1", "/shop/a");
-    lab.origin.on("/new/a", Reply::new(FRESH, "new"));
-    lab.purge("/shop/a");
-    assert_eq!(bodies(&lab, "/shop/a"), ["new", "new"]);
-    assert_eq!(lab.get("e1", "/shop/a").header("x-cache"), "Hit from shoal");
-}
-
-#[test]
 fn viewers_url_is_purged_without_its_signature_and_what_is_not_in_the_key() {
     let lab = restricted(|shop| {
         let rules = json!([{ "when": { "path": "/watch/*" }, "rewrite": "/video/$1" }]);

@@ -151,12 +151,8 @@ fn paths_that_have_answered_with_a_stream_or_a_large_body_stay_direct() {
 }
 
 #[test]
-fn site_and_older_nodes_keep_requests_direct() {
+fn site_keeps_requests_direct() {
     for keys in [json!({ "direct": true }), json!({ "direct": true, "shield": "us" })] {
         assert_eq!(read(&lab(keys)).body(), "e1");
     }
-    let lab = lab(json!({}));
-    lab.set_oldest_protocol(6);
-    lab.wait(6);
-    assert_eq!(read(&lab).body(), "e1");
 }

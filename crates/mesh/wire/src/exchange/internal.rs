@@ -13,22 +13,17 @@ use model::{Path, RequestHeaders};
 
 use super::{DeltaRequest, Question, Selection};
 
-// Older edges remove what a viewer sends with the prefix `x-forwarded-`.
 const RAW_QUERY: &str = "x-forwarded-raw-query";
 const RULE_HEADERS: &str = "x-forwarded-shoal-rules";
 const UNKNOWN_VIEWER: &str = "x-forwarded-shoal-unknown";
 const POOL_MEMBER: &str = "x-forwarded-shoal-member";
-/// Since protocol 6.
 const BACKGROUND: &str = "x-forwarded-shoal-background";
-/// Since protocol 6. Origins get it too.
+/// Origins get it too.
 const REQUEST_ID: &str = "shoal-request-id";
-/// Since protocol 6.
 const IMAGE: &str = "x-forwarded-shoal-image";
-/// Since protocol 7.
 const SOURCE_TAGS: &str = "x-forwarded-shoal-tags";
-/// Since protocol 7.
 const TARGET: &str = "x-forwarded-shoal-target";
-/// Since protocol 7. It is an `ETag`, or empty for [`Accepts::Nothing`].
+/// An `ETag`, or empty for [`Accepts::Nothing`].
 const TARGET_ETAG: &str = "x-forwarded-shoal-target-etag";
 /// Since protocol 8.
 const ADMITTED: &str = "x-forwarded-shoal-admitted";
@@ -93,7 +88,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         Accepts::Nothing => Some(Vec::new()),
     });
     let lines = [
-        // It holds for one hop: an older node passes it on, and does not have it in its key.
+        // It holds for one hop.
         (RAW_QUERY, has_raw_query.then(|| tier.as_str().into())),
         (RULE_HEADERS, rule_headers.as_deref().map(bytes)),
         (REQUEST_ID, request_id.as_deref().map(bytes)),

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::HeaderValue;
 use model::limits::{FRAME_BYTES_MAX, OTHER_URLS_MAX, SLICE_BYTES, SLICED_BYTES_MAX};
-use model::protocol::REDIRECTS_PROTOCOL;
 use model::rollout::RolloutId;
 use model::{Attributes, Authority, LogPosition, Party, Path, RequestHeaders, Tier};
 use serde::{Deserialize, Serialize};
 
 use super::{Fields, Raw, USUAL_BYTES, fields, header_map, internal};
-use crate::codec::{self, Malformed};
+use crate::codec::{self, Malformed, Never};
 
 /// A request for one object, from a lower tier to a higher one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,7 +71,7 @@ pub struct DeltaRequest {
 /// When a request may get a stale copy, if the origin allows that (RFC 5861).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AcceptStale {
-    /// It refreshes a copy, or comes from a node before protocol 6.
+    /// It refreshes a copy.
     Never = 0,
     /// Under `stale-while-revalidate`. For errors, the asker has a copy of its own.
     WhileRevalidating = 0x10,
@@ -80,18 +79,11 @@ pub enum AcceptStale {
     AlsoOnError = 0x30,
 }
 
-/// The protocol since which questions have a [`Mode`], and answers a [`super::Privacy`].
-const MODES_SINCE: u16 = 4;
-/// The protocol since which questions have [`Question::rewritten_from`].
-const REWRITES_SINCE: u16 = 5;
-/// The protocol since which questions have [`Question::accept_stale`].
-const STALE_SINCE: u16 = 6;
-
 /// How a node is to get a response that it does not have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Mode {
-    /// As [`Mode::Collapse`], for a node that speaks an older protocol.
-    Legacy,
+    #[doc(hidden)]
+    Unused(Never),
     /// By a fetch that it may share with other requests.
     Collapse,
     /// By a fetch of its own: the request has waited for another one already.
@@ -109,17 +101,11 @@ pub enum Mode {
     Delta,
 }
 
-impl Mode {
-    /// The protocol since which nodes know [`Mode::Run`] and [`Mode::Cached`].
-    pub const RUNS_SINCE: u16 = MODES_SINCE;
-}
-
 #[derive(Serialize, Deserialize)]
 pub(super) struct QuestionWire<'a> {
     pub(super) tier: u8,
     distribution: &'a str,
-    /// With the viewer's port. Older nodes drop it here. A header they would pass on, and then
-    /// store the response for that port under a key without it.
+    /// With the viewer's port.
     pub(super) host: &'a str,
     path: &'a str,
     pub(super) headers: Fields<'a>,
@@ -129,7 +115,7 @@ pub(super) struct QuestionWire<'a> {
     slice: Option<u64>,
 }
 
-/// Set in the tier of a question that is followed by its mode and `hedge_id`.
+/// Always set in the tier of a question: its mode and `hedge_id` follow.
 const HAS_MODE: u8 = 0x80;
 /// Set with it if the paths before rewrites follow too.
 const HAS_REWRITES: u8 = 0x40;
@@ -139,42 +125,12 @@ const ACCEPT_STALE: u8 = 0x30;
 impl Question {
     /// The question as one frame.
     pub fn encode(&self) -> Bytes {
-        self.encode_as(self.mode, &self.rewritten_from, self.accept_stale)
-    }
-
-    /// The same for a connection with `protocol`; `None` if the peer could not do what it asks.
-    pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
-        let metadata = &self.headers.metadata;
-        let needs_image_urls = metadata.source_tags.is_some()
-            || metadata.image.is_some_and(|it| it != it.without_flags());
-        match self.mode {
-            // An older node would drop the tags, or take a size with flags for the original.
-            _ if needs_image_urls && protocol < model::protocol::IMAGE_URLS_PROTOCOL => None,
-            // It would answer with the origin's response.
-            _ if metadata.redirect_target.is_some() && protocol < REDIRECTS_PROTOCOL => None,
-            _ if protocol >= STALE_SINCE => Some(self.encode()),
-            _ if metadata.image.is_some() => None,
-            _ if protocol >= REWRITES_SINCE => {
-                Some(self.encode_as(self.mode, &self.rewritten_from, AcceptStale::Never))
-            }
-            Mode::Delta => None,
-            _ if protocol >= MODES_SINCE => {
-                Some(self.encode_as(self.mode, &[], AcceptStale::Never))
-            }
-            Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run => {
-                Some(self.encode_as(Mode::Legacy, &[], AcceptStale::Never))
-            }
-            Mode::PassGet | Mode::PassHead | Mode::Cached => None,
-        }
-    }
-
-    fn encode_as(&self, mode: Mode, rewritten_from: &[Path], accept_stale: AcceptStale) -> Bytes {
         let host = self.headers.authority(&self.attributes.host).to_string();
         let internal = internal::encode(self);
         let mut headers = fields(&self.headers);
         headers.extend(internal.iter().map(|(name, value)| (Raw(name.as_bytes()), Raw(value))));
         let wire = QuestionWire {
-            tier: self.tier as u8 | accept_stale as u8,
+            tier: self.tier as u8 | self.accept_stale as u8 | HAS_MODE,
             distribution: self.attributes.distribution.as_str(),
             host: &host,
             path: self.attributes.path.as_str(),
@@ -184,30 +140,25 @@ impl Question {
             party: self.party,
             slice: self.slice,
         };
-        if mode == Mode::Legacy {
-            return codec::encode_within(USUAL_BYTES, &wire);
+        if self.rewritten_from.is_empty() {
+            return codec::encode_within(USUAL_BYTES, &(wire, self.mode, self.hedge_id));
         }
-        if rewritten_from.is_empty() {
-            let wire = QuestionWire { tier: wire.tier | HAS_MODE, ..wire };
-            return codec::encode_within(USUAL_BYTES, &(wire, mode, self.hedge_id));
-        }
-        let wire = QuestionWire { tier: wire.tier | HAS_MODE | HAS_REWRITES, ..wire };
-        let paths: Vec<&str> = rewritten_from.iter().map(Path::as_str).collect();
-        codec::encode_within(USUAL_BYTES, &(wire, mode, self.hedge_id, paths))
+        let wire = QuestionWire { tier: wire.tier | HAS_REWRITES, ..wire };
+        let paths: Vec<&str> = self.rewritten_from.iter().map(Path::as_str).collect();
+        codec::encode_within(USUAL_BYTES, &(wire, self.mode, self.hedge_id, paths))
     }
 
     /// Decodes a peer's message.
     pub fn decode(frame: &Bytes) -> Result<Question, Malformed> {
         let flags = frame.get(1).map_or(0, |tier| tier & (HAS_MODE | HAS_REWRITES));
         let (wire, mode, hedge_id, paths): (QuestionWire, _, _, Vec<&str>) = match flags {
-            0 => (codec::decode(frame, FRAME_BYTES_MAX)?, Mode::Legacy, None, Vec::new()),
             HAS_MODE => {
                 let (wire, mode, hedge_id) = codec::decode(frame, FRAME_BYTES_MAX)?;
                 (wire, mode, hedge_id, Vec::new())
             }
             _ => codec::decode(frame, FRAME_BYTES_MAX)?,
         };
-        if paths.len() > OTHER_URLS_MAX || mode == Mode::Legacy && !paths.is_empty() {
+        if paths.len() > OTHER_URLS_MAX {
             return Err(Malformed::Value("rewritten_from"));
         }
         let paths = paths.into_iter().map(Path::parse).collect::<Result<_, _>>();

@@ -24,7 +24,7 @@ use wire::exchange::{Answer, Hint, Mode, Opening, Question};
 use wire::hello::{Kind, Lane};
 use wire::limits::{Grant, LimitMessage};
 use wire::query::Request;
-use wire::transfer::{self, TRANSFERS_PROTOCOL};
+use wire::transfer;
 
 use crate::mesh::relay::Relay;
 
@@ -62,9 +62,6 @@ impl ports::Peers for Exchange {
         let to = Target::Node(to.clone());
         Box::pin(async move {
             let Channel { sender, mut receiver } = links.open(&to, Kind::Transfer).await.ok()?;
-            if sender.protocol() < TRANSFERS_PROTOCOL {
-                return Some((transfer::Response::Unsupported, stream::empty().boxed()));
-            }
             sender.message(codec::encode(&request)).await.ok()?;
             let frame = receiver.next().await.ok()??;
             Some((codec::decode(&frame, frame.len()).ok()?, body_of(receiver, None)))
@@ -115,8 +112,7 @@ async fn ask(
     let Channel { sender, mut receiver } = opening.map_err(failure)?;
     // Such a body is read at the pace of its viewer.
     let is_passed = matches!(question.mode, Mode::PassGet | Mode::PassHead);
-    let question = question.encode_for(sender.protocol());
-    let question = question.ok_or_else(|| PeerError::Broken("its protocol is too old".into()))?;
+    let question = question.encode();
     until(due, pin!(sender.message(question))).await.ok_or_else(late)?.map_err(failure)?;
     let timer = AdmissionTimer(&meter, Instant::now());
     receiver.admitted().await.map_err(failure)?;
@@ -278,7 +274,7 @@ async fn prepare(
 /// without an END frame. This resets the stream, so the peer notices.
 async fn send(mut sender: Sender, answer: Answer, body: Body) -> Result<(), LinkError> {
     let is_large = is_large(&answer);
-    sender.feed(answer.for_protocol(sender.protocol()).encode()).await?;
+    sender.feed(answer.encode()).await?;
     if is_large {
         sender.begin_large_body();
     }

@@ -18,7 +18,6 @@ use model::limits::versioned::POOL_SEARCH_MAX;
 use model::origin::Balance;
 use model::{CacheKey, Origin, OriginGroup, Party};
 use policy::Behalf;
-use policy::pool::COOKIE_PROTOCOL;
 use ports::resolved::Resolved;
 use ports::{OriginAnswer, OriginError};
 
@@ -61,8 +60,7 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
     let mut members = Members::of(world, line.resolved, affinity, |it| outgoing.uses_tls(it));
     let behalf = outgoing.behalf;
     let own = outgoing.headers.base().metadata.pool_member;
-    let names_member =
-        (own.is_some() || outgoing.demand.is_some()) && world.all_speak(COOKIE_PROTOCOL);
+    let names_member = own.is_some() || outgoing.demand.is_some();
     let mut is_own_up = false;
     let mut answered = Err(OriginError::Avoided(Fault::Unreachable));
     for _ in 0..POOL_ATTEMPTS_MAX {
