@@ -3,16 +3,14 @@
 //! The log knows a command by its id alone. So such a token never chooses the id: it is a keyed
 //! digest of the token and its idempotency key, which no other caller can arrive at.
 
-use control::{Command, CommandId, Fingerprint, State};
-use follow::OWNERS_PROTOCOL;
-use follow::encoding::encode_envelope;
+use control::{CommandId, State};
 
-use crate::options::{WriteOptions, hashed_id, is_printed_id};
+use crate::options::{WriteOptions, is_printed_id};
 use crate::session::Session;
 
 impl Session {
-    /// `options` with the id under which `command` enters the log.
-    pub(crate) fn with_own_id(&self, options: &WriteOptions, command: &Command) -> WriteOptions {
+    /// `options` with the id under which their command enters the log.
+    pub(crate) fn with_own_id(&self, options: &WriteOptions) -> WriteOptions {
         if !self.is_scoped() {
             return options.clone();
         }
@@ -20,15 +18,7 @@ impl Session {
         let drawn = || CommandId::drawn(self.host.dice(), self.process.date());
         let given = options.id.unwrap_or_else(drawn);
         let key = options.key.clone().unwrap_or_else(|| given.to_string());
-        let state = self.log.state();
-        let released = self.released_id(given, &key);
-        // A retry must have the id of the first attempt, whichever version takes either.
-        let is_retry = state.outcome(&released).is_some_and(|first| {
-            first.fingerprint == Fingerprint::of(&encode_envelope(released, None, command))
-        });
-        let is_older = |peer: &follow::Peer| peer.protocol.is_some_and(|it| it < OWNERS_PROTOCOL);
-        let is_mixed = !state.has_owners() && self.members.peers().iter().any(is_older);
-        let id = if is_retry || is_mixed { released } else { self.scoped_id(&state, given) };
+        let id = self.scoped_id(&self.log.state(), given);
         WriteOptions { key: Some(key), id: Some(id), ..options.clone() }
     }
 
@@ -39,7 +29,7 @@ impl Session {
         let own = self.scoped_id(&state, id);
         let is_known =
             state.outcome(&own).is_some() || state.invalidations().any(|record| record.id == own);
-        if is_known { own } else { self.released_id(id, key) }
+        if is_known || !is_printed_id(key) { own } else { id }
     }
 
     /// An id that says when it was drawn still does so afterwards.
@@ -50,10 +40,5 @@ impl Session {
             [&id[..], self.name().as_bytes()].into_iter().chain(sites).collect();
         let digest = u128::from_be_bytes(state.secret().mac("command id 1", &parts));
         given.drawn_at().map_or(CommandId(digest), |at| CommandId::drawn(digest, at))
-    }
-
-    /// The id that nodes of protocol 4 give the command.
-    fn released_id(&self, given: CommandId, key: &str) -> CommandId {
-        if is_printed_id(key) { given } else { hashed_id(&format!("{} {given}", self.token.name)) }
     }
 }

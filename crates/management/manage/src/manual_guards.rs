@@ -29,7 +29,7 @@ pub(crate) fn tags(
     let guards = guards(&whole);
     let manual = guards.iter().filter(|it| !before.contains(*it) || is_manual(&present, it));
     let digests = Vec::from_iter(manual.map(digest).take(DIGESTS_MAX));
-    if digests.is_empty() || !state.has_batches() {
+    if digests.is_empty() {
         return given;
     }
     let mut tags = given.unwrap_or(present);

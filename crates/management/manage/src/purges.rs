@@ -132,16 +132,9 @@ impl Session {
         expansion: &Expansion,
         query: impl Fn(Invalidation) -> Q,
     ) -> Responses<Found> {
-        let state = self.state();
-        let site = state.distribution(&expansion.main.distribution).map(AsRef::as_ref);
-        let has_older_nodes = follow::needs_older_purges(&state, &self.members.peers());
-        let query = |purge: &Invalidation| match has_older_nodes {
-            true => query(policy::rules::purges::before_protocol_7(site, purge)),
-            false => query(purge.clone()),
-        };
-        let mut total = self.nodes.ask_all(&query(&expansion.main)).await;
+        let mut total = self.nodes.ask_all(&query(expansion.main.clone())).await;
         for entry in &expansion.overflow {
-            let mut responses = self.nodes.ask_all(&query(entry)).await;
+            let mut responses = self.nodes.ask_all(&query(entry.clone())).await;
             for (node, sum) in &mut total {
                 let Ok(sum) = sum else { continue };
                 let found = responses.remove(node).and_then(Result::ok).unwrap_or_default();

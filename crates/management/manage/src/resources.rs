@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use control::{Batch, Change, Command, Condition, Refusal, State};
 use control::{document_from_json, document_to_json};
 use model::distribution::Misfit;
-use model::protocol::SHARING;
+use model::protocol::{self, OLDEST};
 use model::resource::{self, Document, Key, Kind, Version};
 use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
 use serde_json::Value;
@@ -165,8 +165,6 @@ impl Session {
         let mut result = ResourcesReceipt { purged, ..ResourcesReceipt::default() };
         for (path, change) in paths.iter().zip(&mut batch.changes) {
             result.warnings.extend(dns::lost_credential(&state, change));
-            let left_out = self.leave_out_new_keys(change);
-            result.warnings.extend(left_out.map(|warning| format!("{path}{warning}")));
             let warnings = prepare(&state, change).map_err(|error| within(path, error))?;
             result.warnings.extend(warnings.iter().map(|warning| format!("{path}{warning}")));
             let site = change.document().and_then(Document::as_distribution).into_iter();
@@ -200,7 +198,10 @@ impl Session {
             result.receipt = Some(self.commit(batch, options).await?);
             self.deposit_dns_credentials(credentials).await?;
             // A leader of 0.6 adds no purges.
-            if members.iter().any(|it| it.leads.is_some() && it.protocol < Some(SHARING)) {
+            if members
+                .iter()
+                .any(|it| it.leads.is_some() && !protocol::has::<8>(it.protocol.unwrap_or(OLDEST)))
+            {
                 for (number, purge) in outdated.iter().enumerate() {
                     let options = WriteOptions { level: options.level, ..options.of_part(number) };
                     self.submit(Command::Invalidate(purge.clone()), &options).await?;
@@ -209,19 +210,6 @@ impl Session {
         }
         result.outdated = outdated.into_iter().map(OutdatedCopies::of).collect();
         Ok(result)
-    }
-
-    /// Removes from a site what presets have added since the release of an older member.
-    fn leave_out_new_keys(&self, change: &mut Change) -> Option<&'static str> {
-        let Change::Put { document: Document::Distribution(site), .. } = change else {
-            return None;
-        };
-        let is_older = |peer: &follow::Peer| {
-            peer.protocol.is_some_and(|protocol| protocol < model::protocol::IMAGE_URLS_PROTOCOL)
-        };
-        let is_needed =
-            site.nextjs_images == Some(true) && self.members.peers().iter().any(is_older);
-        is_needed.then(|| std::sync::Arc::make_mut(site).remove_nextjs_images())?
     }
 
     /// Submits changes that need no preparation.
@@ -251,20 +239,15 @@ impl Session {
         Resource { document, ..Resource::summary(row, owner) }
     }
 
-    /// `document` with references for its secrets, unless a node would take one for the secret.
+    /// `document` with references for its secrets.
     pub(crate) fn hide_secrets(&self, document: &Document) -> Document {
-        const REFERENCES_PROTOCOL: u16 = 6;
-        let has_older = || {
-            let mut protocols = self.members.peers().into_iter().filter_map(|peer| peer.protocol);
-            protocols.any(|protocol| protocol < REFERENCES_PROTOCOL)
-        };
         if let Some(hashed) = document.with_hashes()
             && self.require_mesh(model::Right::Write).is_ok()
         {
             return hashed;
         }
         let bare = document.without_secrets();
-        match document.as_distribution().filter(|_| bare != *document && !has_older()) {
+        match document.as_distribution().filter(|_| bare != *document) {
             Some(site) => site.with_references(self.log.state().secret()).into(),
             None => bare,
         }

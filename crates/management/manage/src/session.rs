@@ -146,7 +146,7 @@ impl Session {
         let state = self.log.state();
         state.authorize(&self.token, &command)?;
         state.check_quotas(Some(&self.actor()), &command)?;
-        let WriteOptions { key, id, level, timeout } = self.with_own_id(options, &command);
+        let WriteOptions { key, id, level, timeout } = self.with_own_id(options);
         let submitted = self.send(id, command, level, timeout).await;
         let receipt = submitted.map_err(|error| self.redact(Error::of(error, key.clone())))?;
         Ok(Receipt::of(receipt, key, level))

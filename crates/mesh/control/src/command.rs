@@ -224,6 +224,16 @@ pub enum Command {
 }
 
 impl Command {
+    /// The changes of resources that it has, now or for later.
+    pub fn given_changes(&self) -> &[Change] {
+        match self {
+            Command::Apply(Batch { changes, .. })
+            | Command::Stage { part: Batch { changes, .. }, .. }
+            | Command::Rollout(Step::Start { changes, .. }) => changes,
+            _ => &[],
+        }
+    }
+
     /// What it purges, if it does nothing else.
     pub fn as_purge(&self) -> Option<&Invalidation> {
         match self {

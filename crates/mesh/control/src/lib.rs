@@ -51,8 +51,8 @@ pub use processes::Processes;
 pub use quota::{Flush, FlushReason, PurgeQuota};
 pub use receipt::{Progress, Timeline};
 pub use state::{
-    AddedPurge, Admission, AuditFilter, CacheShares, Denial, DowngradeError, Held, State,
-    TokenError, check_together, require_mesh, require_right,
+    AddedPurge, Admission, AuditFilter, CacheShares, Denial, Held, State, TokenError,
+    check_together, require_mesh, require_right,
 };
 pub use tentative::Tentative;
 pub use times::Times;

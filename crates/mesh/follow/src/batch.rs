@@ -6,7 +6,7 @@
 //! follows another waits for that.
 
 use std::iter::once;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use control::{AddedPurge, Admission, Command, CommandId, Envelope, Outcome, Refusal};
@@ -19,8 +19,8 @@ use crate::Follow;
 use crate::apply::split_outcomes;
 use crate::decoded::fingerprint;
 use crate::denials::Denied;
-use crate::downgrade::{begins_owners, for_all_members};
 use crate::encoding::{decode_envelope, encode_envelope};
+use crate::last_release::for_all_members;
 use crate::ports::ProposeError;
 use crate::queue::{Queue, Unanswered, Waiting};
 
@@ -109,11 +109,10 @@ fn admit(node: &Follow, commands: Vec<Decoded>) -> Vec<Admitted> {
     let mut envelopes: Vec<_> = envelopes.into_iter().flatten().collect();
     let state = node.replica.state();
     let mut admitted = Vec::with_capacity(waiting.len());
-    if begins_owners(&state, || node.members.peers(), &envelopes) {
-        let id = CommandId::of_change(node.host.dice());
-        let command = Command::Owners(Vec::new());
-        admitted.push((encode_envelope(id, None, &command), None));
-        envelopes.insert(0, Envelope::new(id, command));
+    let date = node.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    if let Some(first) = state.end_of_old_modes(|| node.host.dice(), (&node.name, date)) {
+        admitted.push((encode_envelope(first.id, first.actor.as_ref(), &first.command), None));
+        envelopes.insert(0, first);
     }
     let admissions = state.admit(&envelopes, node.purge_quota()).into_iter().zip(envelopes);
     let mut admissions = admissions.skip(admitted.len());

@@ -22,7 +22,7 @@ mod leader;
 mod submit;
 mod run_while;
 mod batch;
-mod downgrade;
+mod last_release;
 mod staging;
 mod gather;
 mod early_purge;
@@ -65,12 +65,12 @@ pub use apply::{ApplyError, Barrier, Needs, Replica, read_outcome};
 pub use concurrent::join_all;
 pub use confirm::{Confirm, confirm};
 pub use denials::{Denials, Denied};
-pub use downgrade::{OWNERS_PROTOCOL, for_all_members, needs_older_purges};
 pub use enlist::leave;
 pub use error::SubmitError;
 pub use flushes::Flushes;
 pub use gather::{Noted, Queued, Ticket, change};
 pub use join::{Rejection, Speaker, vet};
+pub use last_release::for_all_members;
 pub use orders::{AcmeClient, change_orders, order_certificates};
 pub use ports::{
     Cache, Channel, Disconnected, Group, Host, Members, Peer, Peers, ProposeError, Role, Shelf,

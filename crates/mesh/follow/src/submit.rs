@@ -18,7 +18,7 @@ use crate::error::SubmitError;
 use crate::leader::{ANSWER_GRACE, HOPS_MAX, RETRY, toward_leader};
 use crate::ports::ProposeError;
 use crate::receipt::Began;
-use crate::{Follow, batch, downgrade, early_purge, query, receipt, staging};
+use crate::{Follow, batch, early_purge, last_release, query, receipt, staging};
 
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,7 +112,14 @@ async fn submit_one(
     let deadline = node.host.now().plus(patience);
     let is_purge = command.as_purge().is_some();
     let actor = caller.map(|caller| &caller.actor);
-    let command = downgrade::encode(node, (id, actor), &command, deadline).await?;
+    let mut providers =
+        command.given_changes().iter().filter_map(|it| it.document()?.as_dns_provider());
+    if providers.any(|it| it.credential().is_some()) {
+        let reason = "the log takes no credential of a DNS provider: write it with `shoal apply`";
+        return Err(SubmitError::Unacceptable(reason.to_owned()));
+    }
+    last_release::check(node, &command, deadline).await?;
+    let command = crate::encoding::encode_envelope(id, actor, &command);
     if command.len() > COMMAND_BYTES_MAX {
         let sentence =
             format!("the command has {} bytes, at most {COMMAND_BYTES_MAX} fit", command.len());

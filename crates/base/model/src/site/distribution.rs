@@ -298,17 +298,6 @@ impl Distribution {
         })
     }
 
-    /// Removes `nextjs_images = true`, for a mesh with nodes that do not know the key. They behave
-    /// like that anyway, and a preset sets it in a file that has not changed. Returns a warning if
-    /// the other nodes then behave differently.
-    pub fn remove_nextjs_images(&mut self) -> Option<&'static str> {
-        self.nextjs_images.take_if(|is_on| *is_on)?;
-        let warning = "nextjs_images: is left out, since not all nodes speak protocol 7. Behind a \
-            proxy, upgraded edges send /_next/image to the origin: apply the site again after the \
-            upgrade";
-        (!self.images.is_off()).then_some(warning)
-    }
-
     /// Whether the mesh orders certificates for its aliases.
     pub fn orders_certificates(&self) -> bool {
         let choice = self.viewer_certificate.and_then(|terms| terms.certificate);

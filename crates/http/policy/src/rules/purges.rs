@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 
-use model::limits::SCOPES_MAX;
 use model::rule::{Conditions, Target};
 use model::{Distribution, Glob, Invalidation, Path, Scope, Tag};
 
@@ -58,41 +57,6 @@ pub fn original(site: &Distribution, scope: &Scope) -> Option<Scope> {
     Some(Scope::Url { host: host.clone(), path })
 }
 
-/// A purge that covers at least as much on nodes before protocol 7, which know neither
-/// [`Scope::Path`] nor rounded sizes.
-pub fn before_protocol_7(site: Option<&Distribution>, purge: &Invalidation) -> Invalidation {
-    let mut scopes = Vec::with_capacity(purge.scopes.len());
-    let mut room = SCOPES_MAX.saturating_sub(purge.scopes.len());
-    for scope in &purge.scopes {
-        let Scope::Path { host, path } = scope else {
-            scopes.push(scope.clone());
-            // In an entry that is full, the original stands for its size.
-            if let Some(original) = site.and_then(|site| original(site, scope)) {
-                if !take_one(&mut room) {
-                    scopes.pop();
-                }
-                scopes.push(original);
-            }
-            continue;
-        };
-        let url = Scope::Url { host: host.clone(), path: path.clone() };
-        let has_room = take_one(&mut room);
-        match Glob::parse(&format!("{path}{}", if has_room { "?*" } else { "*" })) {
-            Ok(pattern) => {
-                scopes.extend(has_room.then_some(url));
-                scopes.push(Scope::Glob { host: host.clone(), pattern });
-            }
-            // No request for this path has room for a query.
-            Err(_) => scopes.push(url),
-        }
-    }
-    Invalidation { distribution: purge.distribution.clone(), scopes, effect: purge.effect }
-}
-
-fn take_one(room: &mut usize) -> bool {
-    room.checked_sub(1).map(|left| *room = left).is_some()
-}
-
 /// The URL of the directory, if `scope` is the index file that most origins send for it.
 fn directory(scope: &Scope) -> Option<Scope> {
     let (Scope::Url { host, path } | Scope::Path { host, path }) = scope else { return None };
@@ -136,29 +100,4 @@ fn rewritten(scope: &Scope, when: &Conditions, to: &Target) -> Option<Scope> {
     let fixed = Path::parse(to.as_str().split(['$', '*']).next()?).ok()?;
     let host = host.as_ref().map(|host| format!("http://{host}")).unwrap_or_default();
     Scope::parse(&format!("{host}{fixed}*")).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use model::{Effect, Images};
-
-    use super::*;
-    use crate::testing::distribution;
-
-    fn older(given: &[&str]) -> Vec<String> {
-        let site = Distribution { images: Images::Enabled(true), ..distribution(Vec::new()) };
-        let scopes =
-            given.iter().map(|it| widened(Some(&site), Scope::parse(it).unwrap())).collect();
-        let purge = Invalidation { distribution: site.name.clone(), scopes, effect: Effect::Hard };
-        before_protocol_7(Some(&site), &purge).scopes.iter().map(Scope::to_string).collect()
-    }
-
-    #[test]
-    fn older_nodes_get_scopes_that_cover_as_much_and_fit_one_entry() {
-        let given = ["/a.png", "/b.png?w=120&v=1", "/c.css"];
-        assert_eq!(older(&given), ["/a.png", "/a.png?*", given[1], "/b.png?v=1", "/c.css"]);
-        let full = older(&given.repeat(SCOPES_MAX / given.len()));
-        assert_eq!(full.len(), SCOPES_MAX);
-        assert_eq!(full[..3], ["/a.png*", "/b.png?v=1", "/c.css"]);
-    }
 }

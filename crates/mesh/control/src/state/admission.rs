@@ -88,17 +88,13 @@ impl State {
                     | Command::Rollout(_)
             )
         };
-        let is_checked = |one: &Envelope| {
-            self.has_owners || self.has_rollouts() || self.is_site_token(one.actor.as_ref())
-        };
-        commands.iter().skip(1).any(|one| is_write(one) && is_checked(one))
+        commands.iter().skip(1).any(is_write)
     }
 
     fn check_rights(&self, envelope: &Envelope) -> Result<(), Refusal> {
         let actor = envelope.actor.as_ref();
         let token = self.token_of(actor)?;
-        let is_checked = token.is_some() || self.has_owners;
-        let is_staged = is_checked && matches!(envelope.command, Command::Commit { .. });
+        let is_staged = matches!(envelope.command, Command::Commit { .. });
         let assembled = is_staged.then(|| self.assemble(envelope)).transpose()?;
         let command = assembled.as_ref().unwrap_or(&envelope.command);
         let verdict = match token {

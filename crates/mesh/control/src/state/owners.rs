@@ -19,9 +19,19 @@ use crate::state::table::Table;
 use crate::state::{Denial, State};
 
 impl State {
-    /// Whether the log has had a [`Command::Owners`], so that owners are recorded.
-    pub fn has_owners(&self) -> bool {
-        self.has_owners
+    /// What the leader `node` logs before any other command, until the log has had an actor and a
+    /// [`Command::Owners`]. Earlier releases began without them.
+    pub fn end_of_old_modes(
+        &self,
+        random: impl FnOnce() -> u128,
+        (node, time): (&model::NodeName, u64),
+    ) -> Option<crate::Envelope> {
+        (self.mesh.is_some() && !(self.has_batches && self.has_owners)).then(|| {
+            let name = RESERVED_NAMES[0].parse().expect("it is a name");
+            let actor = Actor { name, token: None, address: None, node: node.clone(), time };
+            let id = crate::CommandId::of_change(random());
+            crate::Envelope { id, actor: Some(actor), command: Command::Owners(Vec::new()) }
+        })
     }
 
     /// The sites that own a resource; `None` if the mesh does, or if there is no such resource.

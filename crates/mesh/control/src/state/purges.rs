@@ -77,11 +77,6 @@ impl State {
         self.invalidations.iter().rev()
     }
 
-    /// Whether the log has a [`Scope::Path`], which all members must therefore read.
-    pub fn has_path_purges(&self) -> bool {
-        self.has_path_purges
-    }
-
     /// Entries of all invalidation maps together.
     pub fn epochs_total(&self) -> usize {
         self.epochs_total + self.changes_total

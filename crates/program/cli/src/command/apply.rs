@@ -193,7 +193,6 @@ async fn apply(
         if *prune { Pruned::read(&files.site, &globals.admin).await? } else { Pruned::default() };
     let Site { distribution: mut sites, mut definitions, unnamed, .. } =
         std::mem::take(&mut files.site);
-    let left_out = mesh::leave_out_new_keys(&mut sites, &globals.admin).await;
     let present = present::read(&sites, globals).await?;
     let known = &present.known;
     for site in &mut sites {
@@ -211,8 +210,7 @@ async fn apply(
     let of_mesh = mesh::warnings(&sites, &definitions, sets_authority, globals).await?;
     let switched_off = unnamed::warnings(&sites, &unnamed, &present);
     report.warnings =
-        [files.warnings, limits::warnings(&sites, globals).await, of_mesh, left_out, switched_off]
-            .concat();
+        [files.warnings, limits::warnings(&sites, globals).await, of_mesh, switched_off].concat();
     arguments.strict.check(&report.warnings)?;
     if !globals.json {
         warnings::print(&report.warnings);

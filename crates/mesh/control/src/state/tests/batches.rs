@@ -158,30 +158,3 @@ fn choices() -> Vec<Change> {
     let others = deletions.chain(creations).chain([publish(function("two", None))]);
     puts.iter().cloned().chain(others).collect()
 }
-
-#[test]
-fn downgraded_batch_has_the_same_effect() {
-    let (choices, mut new, mut old) = (choices(), Log::formed(), Log::formed());
-    let documents = |log: &Log| -> Vec<Document> {
-        Kind::ALL.iter().flat_map(|kind| log.state.documents(*kind)).cloned().collect()
-    };
-    let mut accepted = 0;
-    for step in 0..1_000_u64 {
-        let random = xxhash_rust::xxh3::xxh3_64(&step.to_le_bytes()).to_le_bytes();
-        let pick = |byte: &u8| choices[usize::from(*byte) % choices.len()].clone();
-        let mut changes: Vec<_> =
-            random[1..=1 + usize::from(random[0] % 2)].iter().map(pick).collect();
-        changes.dedup_by_key(|change| change.key());
-        let released = match old.state.downgrade(&changes.clone().into(), 7) {
-            Ok(command) => old.say(command),
-            Err(DowngradeError::Refused(refusal)) => Err(refusal),
-            Err(DowngradeError::Unsupported(_)) => continue,
-        };
-        assert_eq!(new.apply(changes.clone()), released, "step {step}: {changes:?}");
-        assert_eq!(documents(&new), documents(&old), "step {step}: {changes:?}");
-        assert!(old.state.table.metadata.is_empty() && !old.state.has_batches());
-        assert!(old.state.table.history == Default::default() && old.state.audit(at(0)).is_empty());
-        accepted += usize::from(released.is_ok());
-    }
-    assert!(accepted > 200, "{accepted}");
-}

@@ -4,7 +4,6 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use manage::view::{Capabilities, Distributions, Status, Tunnels};
 use model::Distribution;
-use model::protocol::IMAGE_URLS_PROTOCOL;
 use model::resource::Document;
 use node::host::Machine;
 
@@ -38,23 +37,6 @@ pub(super) async fn warnings(
         }
     }
     Ok(found)
-}
-
-/// Removes what presets have added since the release of an older node, which could not even read
-/// the request. Returns the warnings about that.
-pub(super) async fn leave_out_new_keys(sites: &mut [Distribution], admin: &Admin) -> Vec<String> {
-    if sites.iter().all(|site| site.nextjs_images != Some(true)) {
-        return Vec::new();
-    }
-    // If this fails, the node decides.
-    let status = admin.get::<Status>("/v1/status", DEADLINE).await;
-    if !status.is_ok_and(|it| it.protocol.is_some_and(|it| it < IMAGE_URLS_PROTOCOL)) {
-        return Vec::new();
-    }
-    let warning = |site: &mut Distribution| {
-        site.remove_nextjs_images().map(|warning| format!("{}: {warning}", site.name))
-    };
-    sites.iter_mut().filter_map(warning).collect()
 }
 
 /// What the mesh offers; `None` if the node is of an earlier release.

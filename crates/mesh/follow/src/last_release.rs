@@ -1,0 +1,77 @@
+//! Keeps out of the log what a member of the last release cannot read: it would stop there.
+
+use std::time::Duration;
+
+use control::Command;
+use model::protocol::{self, NEWEST, OLDEST};
+use model::{Invalidation, Moment};
+
+use crate::Follow;
+use crate::error::SubmitError;
+use crate::leader::RETRY;
+use crate::ports::Peer;
+
+/// How long gossip may take to tell the protocol of a node that has just started.
+const GOSSIP_WAIT: Duration = Duration::from_secs(3);
+
+/// Refuses a new setting until all members are known to read it.
+pub(crate) async fn check(
+    node: &Follow,
+    command: &Command,
+    deadline: Moment,
+) -> Result<(), SubmitError> {
+    let mut documents = command.given_changes().iter().filter_map(|it| it.document());
+    let Some(key) = documents.find_map(protocol::new_key) else { return Ok(()) };
+    let deadline = deadline.min(node.host.now().plus(GOSSIP_WAIT));
+    while let Some(member) = behind(&node.members.peers()) {
+        if node.host.now() >= deadline {
+            return Err(SubmitError::Unacceptable(format!(
+                "all nodes must speak protocol {NEWEST} for the key {key}: start {member} with this \
+                 version and without `mesh.protocol`, or remove it with `shoal delete node`"
+            )));
+        }
+        node.host.sleep(RETRY).await;
+    }
+    Ok(())
+}
+
+/// The `purge` that goes with a change of settings, so that all `members` apply it.
+pub fn for_all_members(members: &[Peer], purge: Invalidation) -> Invalidation {
+    if behind(members).is_some() { purge.without_behaviors() } else { purge }
+}
+
+/// A member that is not known to speak this release's protocol. One that is down counts too.
+fn behind(members: &[Peer]) -> Option<String> {
+    match members.iter().find(|it| !protocol::has::<8>(it.protocol.unwrap_or(OLDEST))) {
+        Some(member) => Some(member.name.to_string()),
+        // A node that has not received the log yet knows nothing about the others.
+        None => members.is_empty().then(|| "every node".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use model::{Instance, Tiers};
+
+    use super::*;
+
+    #[test]
+    fn member_is_behind_until_it_is_known_to_speak_the_newest_protocol() {
+        let peer = |protocol| Peer {
+            name: "a".parse().unwrap(),
+            instance: Instance(1),
+            region: "eu".parse().unwrap(),
+            tiers: Tiers::ALL,
+            alive: false,
+            votes: false,
+            leads: None,
+            protocol,
+        };
+        for (protocol, expected) in
+            [(Some(NEWEST), None), (Some(OLDEST), Some("a")), (None, Some("a"))]
+        {
+            assert_eq!(behind(&[peer(Some(NEWEST)), peer(protocol)]).as_deref(), expected);
+        }
+        assert!(behind(&[]).is_some());
+    }
+}
