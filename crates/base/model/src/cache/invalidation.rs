@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::glob::Glob;
 use crate::name::{DistributionName, Invalid};
-use crate::protocol::{IMAGE_URLS_PROTOCOL, Requirement};
 use crate::tag::{DEFAULT_BEHAVIOR, Tag};
 use crate::url::{Host, Path, Url, spelling};
 
@@ -146,22 +145,6 @@ impl Scope {
             Scope::Tag(_) | Scope::All | Scope::Pages => {}
         }
         widened
-    }
-
-    /// The protocol that nodes need for it, unless all have that.
-    pub fn requirement(&self) -> Option<Requirement> {
-        match self {
-            Scope::Url { .. }
-            | Scope::Prefix { .. }
-            | Scope::Glob { .. }
-            | Scope::Tag(_)
-            | Scope::Host(_)
-            | Scope::All => None,
-            Scope::Pages => Some(Requirement::of_key(5, "pages")),
-            Scope::Path { .. } => {
-                Some(Requirement::new(IMAGE_URLS_PROTOCOL, "a purge of every query"))
-            }
-        }
     }
 
     /// The host named, if one was.

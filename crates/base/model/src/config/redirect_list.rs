@@ -15,7 +15,6 @@ use crate::definition_name::DefinitionName;
 use crate::limits::rules::{REDIRECT_LIST_BYTES_MAX, REDIRECTS_MAX};
 use crate::misfit::Misfit;
 use crate::name::Invalid;
-use crate::protocol::Requirement;
 use crate::rule::{REDIRECT_STATUSES, Target, permanent, yes};
 use crate::url::{Host, Path, Url};
 
@@ -72,19 +71,6 @@ pub struct Source {
 }
 
 impl RedirectList {
-    /// The first key or value that nodes before protocol 5 cannot read.
-    pub fn requirement(&self) -> Option<Requirement> {
-        self.redirects.iter().find_map(|it| {
-            let keys = [
-                ("from with a wildcard", it.from.has_wildcard()),
-                ("status with an error", it.to.is_none()),
-                ("keep_query", !it.keep_query),
-                ("force", it.force),
-            ];
-            keys.into_iter().find(|(_, is_set)| *is_set).map(|(key, _)| Requirement::of_key(5, key))
-        })
-    }
-
     /// Bytes of its sources and targets.
     pub fn bytes(&self) -> usize {
         self.redirects.iter().map(ListedRedirect::bytes).sum()

@@ -98,11 +98,6 @@ impl Signal {
             Signal::Bytes => "bytes",
         }
     }
-
-    /// Whether nodes before protocol 5 cannot read it.
-    pub const fn needs_protocol_5(self) -> bool {
-        matches!(self, Signal::Incomplete | Signal::Redirects | Signal::Bytes)
-    }
 }
 
 impl Plan {

@@ -1,4 +1,6 @@
-//! What nodes must speak to read a part of a command. `wire` has the protocols themselves.
+//! The protocols of this release and of the last one, and what only this one knows.
+
+use crate::resource::Document;
 
 /// The newest protocol of the last release, and so the oldest that this one speaks.
 pub const OLDEST: u16 = 7;
@@ -17,44 +19,31 @@ pub fn release_of(protocol: u16) -> String {
     format!("0.{}", protocol.saturating_sub(1))
 }
 
-/// The first protocol with [`Scope::Path`](crate::Scope::Path), the keys `nextjs_images` and
-/// `images.convert`, and the flags of a [`Transform`](crate::image::Transform).
-pub const IMAGE_URLS_PROTOCOL: u16 = 7;
-
-/// The first protocol whose questions can name the target of a redirect.
-pub const REDIRECTS_PROTOCOL: u16 = 7;
-
-/// The first protocol with DNS providers.
-pub const DNS_PROVIDERS_PROTOCOL: u16 = 7;
-
-/// The first protocol whose nodes share no response to credentials on the origin's word alone.
-pub const SHARING: u16 = 8;
-
-/// Settings of earlier protocols are written whatever the members speak, as their releases did.
-const FIRST_ENFORCED: u16 = 5;
-
-/// A setting at which a node with an older protocol would stop applying the log.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Requirement {
-    /// The first protocol that knows it.
-    pub protocol: u16,
-    /// What an error calls it.
-    pub setting: String,
+/// A key in `document` that the last release does not know. This list is emptied after each release.
+pub fn new_key(document: &Document) -> Option<&'static str> {
+    const _: bool = has::<8>(NEWEST);
+    let site = document.as_distribution();
+    let shares = site.is_some_and(|it| it.behaviors().any(|it| it.1.cache_policy.share_if_public))
+        || matches!(document, Document::CachePolicy(named) if named.policy().share_if_public);
+    let has_target = site.is_some_and(|it| it.origin_responses.iter().any(|it| it.redirect_target));
+    shares.then_some("share_if_public").or(has_target.then_some("redirect_target"))
 }
 
-impl Requirement {
-    /// That of something that errors call `setting`.
-    pub fn new(protocol: u16, setting: &str) -> Requirement {
-        Requirement { protocol, setting: setting.to_owned() }
-    }
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
 
-    /// That of a key.
-    pub fn of_key(protocol: u16, key: &str) -> Requirement {
-        Requirement { protocol, setting: format!("the key {key}") }
-    }
-
-    /// Whether a command with it is refused beside older members.
-    pub fn is_enforced(&self) -> bool {
-        self.protocol >= FIRST_ENFORCED
+    #[test]
+    fn only_keys_of_this_release_are_new() {
+        let policy = json!({ "cache_policy": { "share_if_public": true } });
+        for (key, value, expected) in [
+            ("default_cache_behavior", policy, Some("share_if_public")),
+            ("origin_responses", json!([{ "redirect_target": true }]), Some("redirect_target")),
+            ("nextjs_images", json!(true), None),
+        ] {
+            let site = json!({ "name": "shop", "origin": "app", key: value });
+            let site: crate::Distribution = serde_json::from_value(site).unwrap();
+            assert_eq!(super::new_key(&site.into()), expected);
+        }
     }
 }

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
-use crate::protocol::Requirement;
 use crate::wildcard::Wildcard;
 
 pub(crate) mod managed;
@@ -285,11 +284,6 @@ impl CachePolicy {
     /// How long a viewer with credentials waits for another viewer's fetch of an unknown URL.
     pub fn collapse_timeout(&self) -> Duration {
         Duration::from_millis(self.collapse_timeout_ms.into())
-    }
-
-    /// What nodes must speak to read it.
-    pub fn requirement(&self) -> Option<Requirement> {
-        self.share_if_public.then(|| Requirement::of_key(8, "share_if_public"))
     }
 
     /// Whether nothing is ever stored.

@@ -292,7 +292,8 @@ fn rollouts_are_read_and_written_as_they_were() {
     };
     let edges = Stage::Edges(["eu-1".parse().unwrap()].into());
     let stages = vec![Stage::Header, edges, Stage::Viewers(25)];
-    let tolerated = Signal::ALL.into_iter().filter(|signal| !signal.needs_protocol_5()).collect();
+    let later = [Signal::Incomplete, Signal::Redirects, Signal::Bytes];
+    let tolerated = Signal::ALL.into_iter().filter(|signal| !later.contains(signal)).collect();
     let plan = Plan { stages, stage_seconds: 60, requests_min: 100, tolerated, is_manual: true };
     let start = |port| Command::Rollout(Step::Start { changes: site(port), plan: plan.clone() });
     let go = |id, to| {

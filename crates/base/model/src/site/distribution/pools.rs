@@ -60,7 +60,6 @@ mod tests {
         assert!(first.weight == Some(3) && first.health_check.is_some());
         assert!(second.drain && second.is_relayed() && second.is_loopback());
         assert!(third.backup && third.tunnel() == Some("home"));
-        assert_eq!(site.requirements()[0].setting, "the key balance");
         assert_eq!(read(serde_json::to_value(&site).unwrap()), Ok(site));
     }
 

@@ -116,18 +116,6 @@ impl Jwt {
     pub fn fetches_keys(&self) -> bool {
         self.jwks_url.is_some() || self.uses_discovery()
     }
-
-    /// Whether it has a setting that nodes before protocol 5 cannot read.
-    pub(crate) fn needs_protocol_5(&self) -> bool {
-        let is_list = |given: &Option<AnyOf>| matches!(given, Some(AnyOf::Several(_)));
-        self.uses_discovery()
-            || !self.jwks.is_empty()
-            || !self.required_claims.is_empty()
-            || self.header.is_some()
-            || self.query.is_some()
-            || is_list(&self.issuer)
-            || is_list(&self.audience)
-    }
 }
 
 impl AnyOf {
