@@ -7,7 +7,6 @@ use follow::SubmitError;
 use model::limits::{IDEMPOTENCY_KEY_CHARS_MAX, INVITE, INVITE_MAX, SUBMIT};
 use model::{Level, Secret, Tiers, size};
 use wire::enrol::{JoinToken, Short};
-use wire::regions::REGIONS_PROTOCOL;
 
 use crate::error::{Error, check_range};
 use crate::ports::NodeSetup;
@@ -60,8 +59,7 @@ impl Session {
         let peers = self.members.peers();
         let member = peers.iter().find(|peer| Some(&peer.name) == wanted.name.as_ref());
         let region = wanted.region.or_else(|| member.map(|member| member.region.clone()));
-        let finds_region = region.is_none()
-            && peers.iter().filter_map(|peer| peer.protocol).all(|it| it >= REGIONS_PROTOCOL);
+        let finds_region = region.is_none();
         let digest = Digest::of(&if finds_region { secret.for_any_region() } else { secret }.0);
         let made = self.process.date().as_secs();
         let invitation = Invitation {

@@ -17,9 +17,7 @@ use futures_util::future::BoxFuture;
 use model::resource::{Document, Key, Kind};
 use model::sort::{self, CollectTree};
 use model::{DistributionName, NodeName, Notification};
-use wire::incidents::{
-    Deliver, DeliveryError, GetProblems, INCIDENTS_PROTOCOL, Message, ProblemIds, SyncIncidents,
-};
+use wire::incidents::{Deliver, DeliveryError, GetProblems, Message, ProblemIds, SyncIncidents};
 
 use crate::diagnosis::Diagnosis;
 use crate::error::Error;
@@ -156,11 +154,7 @@ impl Session {
 
     /// The live nodes that can send, the sender first.
     fn senders(&self) -> Vec<NodeName> {
-        let able = self
-            .members
-            .peers()
-            .into_iter()
-            .filter(|it| it.alive && it.protocol >= Some(INCIDENTS_PROTOCOL));
+        let able = self.members.peers().into_iter().filter(|it| it.alive);
         let mut names = Vec::from_iter(able.map(|peer| peer.name));
         sort::ascending(&mut names);
         names

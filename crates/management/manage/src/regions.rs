@@ -7,7 +7,7 @@ use control::{CommandId, State};
 use model::limits::{CLOCK_SKEW_MAX, ENROLMENT};
 use model::{DistributionName, Member, NodeName, Region};
 use wire::query::QueryError;
-use wire::regions::{REGIONS_PROTOCOL, Relocate};
+use wire::regions::Relocate;
 
 use crate::error::Error;
 use crate::session::Session;
@@ -47,12 +47,8 @@ impl Session {
     async fn relocate(&self, member: &Member, region: &Region, key: String) -> Result<(), Error> {
         let name = &member.name;
         let refuse = |why: &str| Err(Error::Unacceptable(format!("{name} cannot move: {why}")));
-        match self.members.peers().iter().find(|peer| peer.name == *name && peer.alive) {
-            None => return refuse("it is down. Start it first"),
-            Some(peer) if peer.protocol.is_some_and(|it| it < REGIONS_PROTOCOL) => {
-                return refuse("start it with this version and without `mesh.protocol` first");
-            }
-            Some(_) => {}
+        if !self.members.peers().iter().any(|peer| peer.name == *name && peer.alive) {
+            return refuse("it is down. Start it first");
         }
         if let Some(site) = sites_losing_via(&self.state(), member, Some(region)).first() {
             return refuse(&format!(

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use control::State;
-use follow::{Peer, join_all};
+use follow::join_all;
 use model::{NodeName, Tier};
 use wire::codec;
-use wire::members::{MEMBERS_PROTOCOL, Pending, ReleaseVote};
-use wire::transfer::{self, Cursor, HandedOver, TRANSFERS_PROTOCOL};
+use wire::members::{Pending, ReleaseVote};
+use wire::transfer::{self, Cursor, HandedOver};
 
 use crate::error::{Error, check_range};
 use crate::regions::sites_losing_via;
@@ -60,9 +60,6 @@ impl Session {
         loop {
             self.check_retirement(name)?;
             let peers = self.members.peers();
-            if !moves_votes(&peers) {
-                return Ok(());
-            }
             let asked = peers.iter().filter(|it| it.alive && (it.votes || it.name == *name));
             let responses = join_all(asked.map(|it| async move {
                 Some((it.name.clone(), self.nodes.ask(&it.name, query).await.ok()?))
@@ -89,13 +86,10 @@ impl Session {
         let mut others = peers
             .iter()
             .filter(|it| it.alive && it.name != *name && state.draining_since(&it.name).is_none());
-        let older = peers.iter().find(|it| it.protocol.is_some_and(|it| it < TRANSFERS_PROTOCOL));
         let why = if !peers.iter().any(|it| it.alive && it.name == *name) {
             format!(
                 "it is down. Start it, or remove it without its cache: shoal delete node {name}"
             )
-        } else if let Some(older) = older {
-            format!("{} speaks an older protocol. Upgrade it first", older.name)
         } else if member.tiers.may_vote() && !others.clone().any(|it| it.tiers.may_vote()) {
             "no other regional or shield can take its cache. Add one, or undrain one".to_owned()
         } else if member.tiers.contains(Tier::Edge)
@@ -108,24 +102,11 @@ impl Session {
             "no other edge has the private keys of the certificates. Add an edge with HTTPS, or \
              undrain one"
                 .to_owned()
-        } else if !moves_votes(&peers)
-            && let Some(absent) =
-                absent_voters(&peers, name, |it| state.draining_since(it).is_some())
-        {
-            format!(
-                "it votes, and there would be no quorum without it and {absent}. First stop and \
-                 delete {absent}, or bring that back into service"
-            )
         } else {
             return Ok(());
         };
         Err(Error::Unacceptable(format!("{name} cannot retire: {why}")))
     }
-}
-
-/// Whether every possible leader moves the vote of a retiring node, and gives a drained one none.
-fn moves_votes(peers: &[Peer]) -> bool {
-    peers.iter().all(|it| it.protocol.is_none_or(|it| it >= MEMBERS_PROTOCOL))
 }
 
 /// Whether no edge that stays can open the secrets which `leaver` can.
@@ -138,59 +119,7 @@ fn has_only_key(state: &State, leaver: &NodeName) -> bool {
         && others.all(|edge| vault.key_for(edge).is_none())
 }
 
-/// The names of the voters that are down or drained, if the quorum would end with them and `leaver`.
-/// An only voter hands its vote over when it stops.
-fn absent_voters(
-    peers: &[Peer],
-    leaver: &NodeName,
-    is_drained: impl Fn(&NodeName) -> bool,
-) -> Option<String> {
-    let voters = peers.iter().filter(|it| it.votes && it.name != *leaver);
-    let (staying, absent): (Vec<_>, Vec<_>) =
-        voters.partition(|it| it.alive && !is_drained(&it.name));
-    let votes = peers.iter().any(|it| it.votes && it.name == *leaver);
-    let names = Vec::from_iter(absent.iter().map(|it| it.name.as_str()));
-    (votes && !absent.is_empty() && staying.len() <= absent.len() + 1).then(|| names.join(", "))
-}
-
 fn read_cursor(text: &str) -> Option<Cursor> {
     let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
     codec::decode(&bytes, bytes.len()).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use model::{Instance, Tiers};
-
-    use super::*;
-
-    #[test]
-    fn voter_cannot_retire_if_the_others_that_stay_are_no_quorum() {
-        // A capital votes, `d` and `e` are drained, and `x` is down.
-        for (nodes, expected) in [
-            ("A B C", None),
-            ("A b d", None),
-            ("a B D", None),
-            ("A B C d x", None),
-            ("A B C D F", None),
-            ("A B D f g", Some("d")),
-            ("A B X", Some("x")),
-            ("A B C D E", Some("d, e")),
-        ] {
-            let peer = |word: &str| Peer {
-                name: word.to_lowercase().parse().unwrap(),
-                instance: Instance(1),
-                region: "eu".parse().unwrap(),
-                tiers: Tiers::ALL,
-                alive: !word.eq_ignore_ascii_case("x"),
-                votes: word != word.to_lowercase(),
-                leads: None,
-                protocol: None,
-            };
-            let peers = Vec::from_iter(nodes.split(' ').map(peer));
-            let is_drained = |name: &NodeName| matches!(name.as_str(), "d" | "e");
-            let found = absent_voters(&peers, &"a".parse().unwrap(), is_drained);
-            assert_eq!(found.as_deref(), expected, "{nodes}");
-        }
-    }
 }

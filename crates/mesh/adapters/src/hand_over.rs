@@ -10,7 +10,6 @@ use futures_util::future::{Either, select};
 
 use crate::Node;
 use crate::secrets::VoterSecret;
-use crate::voters::PRE_VOTE_PROTOCOL;
 
 /// The timeout of each step.
 const STEP: Duration = Duration::from_secs(3);
@@ -46,7 +45,7 @@ pub async fn hand_over(node: &Node, secrets: &[Arc<dyn VoterSecret>]) {
 async fn transfer_leadership(node: &Node, voters: &[Peer]) {
     let staying = voters.iter().filter(|voter| can_succeed(node, voter));
     let staying: Vec<_> = staying.map(|voter| voter.instance).collect();
-    if staying.is_empty() || voters.iter().any(|voter| voter.protocol < Some(PRE_VOTE_PROTOCOL)) {
+    if staying.is_empty() {
         return;
     }
     node.group.stand_aside();

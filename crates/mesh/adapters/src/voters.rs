@@ -9,9 +9,6 @@ use model::{Instance, Moment};
 
 use crate::Node;
 
-/// The first protocol whose nodes wait for distant voters, and know transfers of leadership.
-pub(crate) const PRE_VOTE_PROTOCOL: u16 = 6;
-
 /// Adjusts the set of voters whenever this node leads, for as long as it runs.
 pub(crate) async fn look_after(node: Node, rules: Rules) {
     let group = node.group.clone();
@@ -49,7 +46,7 @@ impl autopilot::Roster for Roster {
                 None => own_has_lan_timings,
             };
             Candidate {
-                tolerates_distance: peer.protocol >= Some(PRE_VOTE_PROTOCOL) && !has_lan_timings,
+                tolerates_distance: peer.protocol.is_some() && !has_lan_timings,
                 instance: peer.instance,
                 region: peer.region,
                 may_vote: peer.tiers.may_vote(),

@@ -52,4 +52,5 @@ pub use memory::MemoryDisk;
 pub use network::{Network, Unreachable};
 pub use recovery::Remains;
 pub use role::Role;
+pub use rpc::granted_pre_vote;
 pub use timings::Timings;

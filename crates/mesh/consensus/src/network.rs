@@ -120,7 +120,7 @@ impl RaftNetworkV2<TypeConfig> for Wire {
         let answer = self.ask_within(&Message::Append(append), timeout).await?;
         let Answer::Append(appended) = answer else { return Err(self.unexpected(&answer).into()) };
         if confirmed.is_contradicted(sent, &appended) {
-            self.report_rollback(sent.vote).await?;
+            return Err(self.report_rollback(sent.vote).await.into());
         }
         Ok(match appended {
             Appended::Success => Ok(last),
@@ -140,8 +140,6 @@ impl RaftNetworkV2<TypeConfig> for Wire {
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         match self.ask(&Message::PreVote(request.vote, request.last_log_id)).await? {
             Answer::Vote(response) => Ok(response),
-            // A voter before protocol 6 can only be asked for its real vote.
-            Answer::Refused(Refusal::Malformed) => Ok(VoteResponse::new(request.vote, None, true)),
             other => Err(self.unexpected(&other).into()),
         }
     }
@@ -194,17 +192,12 @@ impl RaftNetworkV2<TypeConfig> for Wire {
 }
 
 impl Wire {
-    /// Tells the follower to give up its id, and makes it count as unreachable. An older release
-    /// does not know the message, and is sent the entries again.
-    async fn report_rollback(&self, vote: Vote) -> Result<(), Unreachable> {
+    /// Tells the follower to give up its id, and makes it count as unreachable.
+    async fn report_rollback(&self, vote: Vote) -> Unreachable {
         tracing::error!(peer = %self.to, "a follower has lost entries that it acknowledged");
-        match self.ask(&Message::RolledBack(vote)).await? {
-            Answer::Refused(Refusal::Malformed) => {
-                self.shared.confirmed.forget(self.to);
-                Ok(())
-            }
-            other => Err(self.unexpected(&other)),
-        }
+        self.ask(&Message::RolledBack(vote))
+            .await
+            .map_or_else(|error| error, |it| self.unexpected(&it))
     }
 
     async fn send_snapshot(&self, vote: Vote, snapshot: Snapshot) -> Result<Vote, Unreachable> {
@@ -256,7 +249,7 @@ mod tests {
     use super::*;
     use crate::raft::{Command, Entry, log_id};
 
-    /// A peer of protocol 5, to which a large message takes five seconds.
+    /// A peer that reads only appends, and to which a large message takes five seconds.
     struct SlowLink;
 
     impl Network for SlowLink {
@@ -301,10 +294,10 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_voter_without_pre_votes_does_not_prevent_an_election() {
+    async fn garbled_answer_is_no_vote() {
         let (mut wire, option) = client();
         let answer = wire.pre_vote(VoteRequest::new(Vote::new(2, 1), None), option).await;
-        assert!(answer.unwrap().vote_granted);
+        assert!(answer.is_err());
     }
 
     #[test]

@@ -60,11 +60,6 @@ impl Confirmed {
         false
     }
 
-    /// Forgets what `follower` has confirmed.
-    pub(crate) fn forget(&self, follower: Instance) {
-        self.lock().1.remove(&follower);
-    }
-
     fn lock(&self) -> MutexGuard<'_, InTerm> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

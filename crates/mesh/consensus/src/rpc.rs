@@ -33,6 +33,13 @@ pub(crate) enum Message {
     TransferVote(VoteRequest<TypeConfig>),
 }
 
+/// The answer that grants `message`, if that is a pre-vote. For the simulator's mutants.
+#[doc(hidden)]
+pub fn granted_pre_vote(message: &[u8]) -> Option<Bytes> {
+    let Ok(Message::PreVote(vote, _)) = Message::decode(message) else { return None };
+    Some(Answer::Vote(VoteResponse::new(vote, None, true)).encode())
+}
+
 /// What a peer answers.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Answer {

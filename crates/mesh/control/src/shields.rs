@@ -1,16 +1,10 @@
 //! The keys under which the log holds the regions of origins' shields.
-//!
-//! Nodes before protocol 6 read every `PlaceShields` command, and keep only those for
-//! `shield = "auto"`. So they can still join a mesh that has placed shields.
 
 use model::Origin;
 use model::origin::ShieldChoice;
 
-/// The first protocol in which an origin without `shield` gets the nearest shields.
-pub const SHIELDS_PROTOCOL: u16 = 6;
-
 /// The key of the region for origins that have none of their own. Logging it discards the regions
-/// of all origins without `shield`, so that nodes which have skipped some agree again.
+/// of all origins without `shield`.
 pub const DEFAULT_KEY: &str = "default";
 
 /// The key of the region nearest to `origin`, unless it names its shields.

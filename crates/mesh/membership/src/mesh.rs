@@ -25,8 +25,6 @@ use crate::members::Gossip;
 
 /// Largest number of members whose rings are built directly in a task, in a few milliseconds.
 const MEMBERS_INLINE_MAX: usize = 64;
-/// The first protocol in which ownership follows the sizes of the caches, and drains.
-const WEIGHTS_PROTOCOL: u16 = 6;
 
 /// The members of the mesh, for requests ([`ports::Members`]) and commands ([`follow::Members`]).
 pub struct Neighbours {
@@ -96,7 +94,7 @@ impl Neighbours {
         self.refresh(&liveness, view);
     }
 
-    /// Notes the oldest protocol, and returns the weights if all members go by them.
+    /// Notes the oldest protocol, and returns the weights.
     fn read_gossip(&self, state: &State) -> Weights {
         let heard = self.gossip.heard();
         let own = self.gossip.said();
@@ -104,9 +102,6 @@ impl Neighbours {
         let all = others.chain([(self.gossip.name(), &own)]);
         let oldest = all.clone().filter_map(|(_, facts)| facts.protocol).min();
         self.protocol.store(oldest.unwrap_or(0), Ordering::Relaxed);
-        if oldest < Some(WEIGHTS_PROTOCOL) {
-            return Weights::default();
-        }
         let mesh = self.mesh.load();
         let sizes = all.filter_map(|(name, facts)| {
             let bytes = match facts.protocol {

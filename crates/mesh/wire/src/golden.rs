@@ -137,7 +137,6 @@ fn responses_that_can_be_unsupported_keep_their_bytes() {
         Location::Measure(Vec::new(), RegionsDigest::of([&region()])),
         Location::New(region()),
         Location::Wait,
-        Location::Unsupported,
     ];
     check_variants("Location", &locations);
 }

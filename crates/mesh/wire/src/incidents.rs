@@ -7,9 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
 
-/// The first protocol whose nodes send notifications, and keep a history.
-pub const INCIDENTS_PROTOCOL: u16 = 6;
-
 const LIMITS: Limits = Limits {
     request_bytes: 1024 * 1024,
     response_bytes: 1024 * 1024,

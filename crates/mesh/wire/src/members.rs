@@ -1,4 +1,4 @@
-//! Queries for nodes that retire or restart. All need [`MEMBERS_PROTOCOL`].
+//! Queries for nodes that retire or restart.
 
 use std::time::Duration;
 
@@ -6,9 +6,6 @@ use model::NodeName;
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
-
-/// The first protocol with these queries.
-pub const MEMBERS_PROTOCOL: u16 = 7;
 
 const LIMITS: Limits =
     Limits { request_bytes: 256, response_bytes: 64, timeout: Duration::from_secs(4) };

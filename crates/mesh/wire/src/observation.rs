@@ -5,8 +5,6 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-/// The first protocol with observations.
-pub const OBSERVE_PROTOCOL: u16 = 7;
 /// Bytes of the longest message of either kind.
 pub const OBSERVE_BYTES_MAX: usize = 256;
 

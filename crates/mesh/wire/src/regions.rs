@@ -10,8 +10,6 @@ use serde::{Deserialize, Serialize};
 use crate::enrol::Short;
 use crate::query::{Limits, query};
 
-/// The first protocol whose nodes know these messages.
-pub const REGIONS_PROTOCOL: u16 = 6;
 /// RTTs that a node publishes: as many as fit into one value of gossip.
 pub const RTTS_MAX: usize = 256 / RTT_CHARS;
 /// Eight hex digits for the peer, and three for milliseconds.
@@ -55,8 +53,6 @@ pub enum Location {
     New(Region),
     /// Another machine, which may be near, is about to begin a region. It should ask again.
     Wait,
-    /// A member speaks an older protocol.
-    Unsupported,
 }
 
 /// Has a member replace its certificate by that of the invitation with this secret. The response

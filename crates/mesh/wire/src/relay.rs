@@ -13,9 +13,6 @@ use crate::codec::{self, Malformed};
 use crate::exchange::{Fields, Raw, fields, header_map};
 use crate::origins::OriginAddress;
 
-/// The first protocol with relayed requests, detours and reports of load.
-pub const RELAY_PROTOCOL: u16 = 7;
-
 /// A request as the origin is to get it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RelayRequest {

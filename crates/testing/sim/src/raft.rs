@@ -105,6 +105,11 @@ impl consensus::Network for Wires {
                 return Err(Unreachable::new(to, Unreached::Refused));
             }
             let sender = network.listener(node);
+            if let Some(answer) =
+                sender.as_ref().and_then(|it| mutants::raft::forged_answer(it, &message))
+            {
+                return Ok(answer);
+            }
             let Some(message) = sender.and_then(|it| mutants::raft::outgoing(&it, message)) else {
                 return Err(Unreachable::new(to, Unreached::Refused));
             };

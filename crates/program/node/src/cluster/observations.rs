@@ -14,7 +14,7 @@ use model::{Moment, sort};
 use serve::lock;
 use tokio::time::sleep;
 use transport::{Links, PeerIdentity};
-use wire::observation::{OBSERVE_PROTOCOL, Observation};
+use wire::observation::Observation;
 
 use crate::cluster::clock::{Reading, Skew};
 use crate::cluster::foundation::Foundation;
@@ -83,7 +83,6 @@ impl Observer {
             sleep(if is_young { FIRST_INTERVAL } else { INTERVAL }).await;
             self.note_private_addresses().await;
             let mut peers = self.links.connected();
-            peers.retain(|peer| peer.protocol >= OBSERVE_PROTOCOL);
             // Edges may run on untrusted sites, so they come last.
             sort::by_cached_key(&mut peers, |peer| (!peer.tiers.may_vote(), rand::random::<u32>()));
             let mut seen = BTreeSet::new();
@@ -168,11 +167,7 @@ impl Observer {
             return None;
         }
         let local = own_address::local(self.links.local_addr());
-        // An older node may reach only the present address, and knows no private ones.
-        let is_older = |protocol: Option<u16>| protocol.is_some_and(|it| it < OBSERVE_PROTOCOL);
-        let is_mixed = self.gossip.heard().values().any(|it| is_older(it.facts.protocol));
-        let has_to_stay = is_mixed && own == OwnAddress::plain(local);
-        own.better(local, &observed).filter(|_| !has_to_stay)
+        own.better(local, &observed)
     }
 }
 

@@ -22,7 +22,6 @@ use wire::codec;
 use wire::enrol::{Enrolment, Issued, Short};
 use wire::hello::Kind;
 use wire::limits::LimitMessage;
-use wire::members::MEMBERS_PROTOCOL;
 use wire::origins::ReportLoad;
 use wire::query::{Query, Request};
 use wire::regions::{Locate, Location, RegionsDigest};
@@ -179,8 +178,7 @@ impl Service for Dispatcher {
             }
             Some(parts) if kind == Kind::Dial => {
                 let parts = parts.clone();
-                let can_pause = from.protocol >= MEMBERS_PROTOCOL;
-                let open = can_pause.then(|| parts.peer_drain.connections.open());
+                let open = parts.peer_drain.connections.open();
                 let answer =
                     async move { parts.relay.answer(&parts.origins, &from.name, channel).await };
                 answer.map(|()| drop(open)).boxed()

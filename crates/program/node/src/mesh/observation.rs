@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use transport::{Links, PeerIdentity, Refused, Target};
 use wire::codec;
 use wire::hello::Kind;
-use wire::observation::{CallBack, OBSERVE_BYTES_MAX, OBSERVE_PROTOCOL, Observation, Observe};
+use wire::observation::{CallBack, OBSERVE_BYTES_MAX, Observation, Observe};
 
 use crate::system::host::Machine;
 
@@ -24,9 +24,6 @@ pub(crate) async fn ask(
     peer: &PeerIdentity,
     call_back: Option<CallBack>,
 ) -> Option<Observation> {
-    if peer.protocol < OBSERVE_PROTOCOL {
-        return None;
-    }
     let to = Target::Connected(peer.name.clone(), peer.instance);
     let request = codec::encode(&Observe { call_back });
     let response = links.call(&to, Kind::Observe, request, scaled(TIMEOUT)).await.ok()?;

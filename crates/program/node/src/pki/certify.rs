@@ -23,7 +23,7 @@ use model::{Member, NodeName, Region};
 use transport::{Authority, Credentials, Identity, Links, PeerIdentity, Refused, Target, Validity};
 use wire::enrol::{Certified, Certify, Enrolment, Issued, Short};
 use wire::hello::{Kind, Mesh};
-use wire::regions::{Locate, Location, REGIONS_PROTOCOL};
+use wire::regions::{Locate, Location};
 
 use crate::commit::commit;
 use crate::pki::certify::enrolment::SecretEnrolment;
@@ -107,9 +107,6 @@ impl Certifier {
         let peers = self.neighbours.peers();
         if let Some(member) = peers.iter().find(|peer| peer.name == request.name) {
             return Ok(Location::Listed(member.region.clone()));
-        }
-        if peers.iter().filter_map(|peer| peer.protocol).any(|it| it < REGIONS_PROTOCOL) {
-            return Ok(Location::Unsupported);
         }
         let leader = manage::leader(&peers).ok_or_else(|| refused("the mesh has no leader"))?;
         self.nodes.ask(&leader, &request).await.map_err(refused)

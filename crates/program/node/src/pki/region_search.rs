@@ -56,10 +56,6 @@ impl RegionSearch {
                 Ok(Location::Measure(nodes, regions)) => self.measure(nodes, regions).await,
                 Ok(Location::New(region)) => State::New(region, rtt),
                 Ok(Location::Wait) => break,
-                // An older node cannot decode the request, and sends an empty response.
-                Ok(Location::Unsupported) | Err(LinkError::Malformed) => {
-                    State::Unmeasurable("not all nodes speak protocol 6")
-                }
                 Err(error) => return Err(error),
             };
         }

@@ -78,7 +78,7 @@ fn are_covered<'a>(
     })
 }
 
-/// The port of HTTPS, if all edges among `nodes` have the same. Older programs do not say theirs.
+/// The port of HTTPS, if all edges among `nodes` have the same.
 fn common_port<'a>(nodes: impl Iterator<Item = &'a Facts>) -> Option<u16> {
     let port = |edge: &Facts| edge.certificates.as_ref().and(edge.https_port.or(Some(HTTPS_PORT)));
     let mut ports = nodes.filter(|node| node.front.is_some()).map(port);

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use control::shields::{DEFAULT_KEY, SHIELDS_PROTOCOL};
+use control::shields::DEFAULT_KEY;
 use follow::Follow;
 use model::{Distribution, Member, NodeName, Origin, Region, Tier};
 use placement::regions::NEAR;
@@ -37,17 +37,11 @@ pub(crate) async fn keep(follow: Arc<Follow>, relay: Arc<Relay>) {
     let mut leader = Leader::default();
     loop {
         sleep(TICK).await;
-        let is_mixed = surveyor
-            .relay
-            .neighbours
-            .oldest_member_protocol()
-            .is_some_and(|it| it < SHIELDS_PROTOCOL);
         if !surveyor.follow.group.role().leads {
-            leader = Leader { was_mixed: is_mixed, ..Leader::default() };
+            leader = Leader::default();
             continue;
         }
-        leader.was_mixed |= is_mixed;
-        let has_default = !is_mixed && leader.place_default(&surveyor).await;
+        let has_default = leader.place_default(&surveyor).await;
         leader.observe(&surveyor.relay, has_default).await;
         leader.start_surveys(&surveyor, has_default);
     }
@@ -56,8 +50,6 @@ pub(crate) async fn keep(follow: Arc<Follow>, relay: Arc<Relay>) {
 /// What a node remembers while it leads.
 #[derive(Default)]
 struct Leader {
-    /// Whether an older member may have skipped regions in the log.
-    was_mixed: bool,
     ticks: u64,
     /// The shields that have been alive, and where. A restart is no reason to measure.
     shields: BTreeMap<NodeName, Region>,
@@ -72,24 +64,20 @@ struct Leader {
 
 impl Leader {
     /// Logs the default region if that is due. Returns whether the mesh has a valid one.
-    async fn place_default(&mut self, surveyor: &Surveyor) -> bool {
+    async fn place_default(&self, surveyor: &Surveyor) -> bool {
         let relay = &surveyor.relay;
         let view = relay.neighbours.mesh().view.clone();
         if view.shield_regions().nth(1).is_none() {
             return false;
         }
         let present = relay.replica.state().nearest(DEFAULT_KEY).cloned();
-        let valid = present.as_ref().filter(|it| view.shields_near(it) == Some(it));
-        if valid.is_some() && !self.was_mixed {
+        if present.as_ref().is_some_and(|it| view.shields_near(it) == Some(it)) {
             return true;
         }
-        let peers = follow::Members::peers(&*relay.neighbours);
-        if peers.iter().all(|peer| peer.protocol >= Some(SHIELDS_PROTOCOL))
-            && (present.is_some() || has_far_shield(relay).await)
-            && let Some(region) = valid.or(view.shields_near(&relay.member().region))
-            && surveyor.place(DEFAULT_KEY.to_owned(), region.clone()).await
+        if (present.is_some() || has_far_shield(relay).await)
+            && let Some(region) = view.shields_near(&relay.member().region)
         {
-            self.was_mixed = false;
+            surveyor.place(DEFAULT_KEY.to_owned(), region.clone()).await;
         }
         false
     }

@@ -11,9 +11,12 @@ const PRE_VOTE: u8 = 4;
 /// What `sender` sends in place of `message`, if anything.
 pub(crate) fn outgoing(sender: &Listener, message: Bytes) -> Option<Bytes> {
     match sender.mutant.filter(|_| message.get(1) == Some(&PRE_VOTE)) {
-        // The receiver answers like an earlier release, which does not know the message.
-        Some(Mutant::NoPreVote) => Some(message.slice(..1)),
         Some(Mutant::EarlyDemotion) if !sender.follow.group.role().votes => None,
         Some(_) | None => Some(message),
     }
+}
+
+/// The answer that `sender` takes for granted, without sending `message`.
+pub(crate) fn forged_answer(sender: &Listener, message: &[u8]) -> Option<Bytes> {
+    sender.mutant.filter(|it| *it == Mutant::NoPreVote).and(consensus::granted_pre_vote(message))
 }

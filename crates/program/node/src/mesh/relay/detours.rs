@@ -13,7 +13,6 @@ use serve::lock;
 use transport::pipe::{self, Duplex, Pipe};
 use transport::{Channel, Target};
 use wire::hello::{Kind, Lane};
-use wire::relay::RELAY_PROTOCOL;
 use wire::tunnel::{DetourDial, Dial, ReachesNode};
 
 use super::Relay;
@@ -120,7 +119,7 @@ impl Relay {
         let peers = follow::Members::peers(&*self.neighbours);
         let able = peers.into_iter().filter(|it| {
             let is_other = it.name != *node && it.name != self.me.name;
-            is_other && it.alive && it.tiers.may_vote() && it.protocol >= Some(RELAY_PROTOCOL)
+            is_other && it.alive && it.tiers.may_vote()
         });
         let mut able = Vec::from_iter(able.map(|it| it.name).filter(|it| !self.pauses.has(it)));
         sort::by_cached_key(&mut able, |it| self.links.lowest_rtt(it).unwrap_or(Duration::MAX));

@@ -3,7 +3,6 @@
 use std::future::ready;
 use std::time::Duration;
 
-use control::shields::SHIELDS_PROTOCOL;
 use follow::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -95,13 +94,7 @@ impl Relay {
     fn candidates(&self, origin: &Origin) -> Vec<NodeName> {
         let state = self.replica.state();
         let mesh = self.neighbours.mesh();
-        let heard = self.gossip.heard();
-        let relays = |it: &Member| {
-            heard.get(&it.name).is_some_and(|it| it.facts.protocol >= Some(SHIELDS_PROTOCOL))
-        };
-        let able = state
-            .roster()
-            .filter(|it| mesh.lives(&it.name) && relays(it) && may_connect(it, origin));
+        let able = state.roster().filter(|it| mesh.lives(&it.name) && may_connect(it, origin));
         let mut able: Vec<&Member> = able.collect();
         sort::by_cached_key(&mut able, |it| {
             (!it.tiers.contains(Tier::Shield), rand::random::<u32>())
