@@ -139,8 +139,6 @@ pub struct Config {
     pub(crate) dns: Option<DnsSettings>,
     /// The addresses that `shoal announce` keeps for it.
     pub announced: Vec<(IpAddr, u8)>,
-    /// Values in the file that are not used as they are written.
-    pub warnings: Vec<String>,
     /// Where all this comes from.
     pub source: Source,
 }
@@ -182,7 +180,6 @@ impl Config {
         let dns = file.dns.map(DnsTable::settings).transpose()?;
         let lease = flags.lease.map(Bounded::from).or(file.mesh.lease_seconds);
         let times = times(lease, flags.recheck.map(Bounded::from).or(file.mesh.recheck_seconds))?;
-        let mut warnings = Vec::new();
         let cache = file.cache.settings(flags.memory_mib, flags.disk_gib, &data_dir)?;
         let (history, access_logs) = file.logs.settings(&data_dir, &cache.disks)?;
         let config = Config {
@@ -204,12 +201,15 @@ impl Config {
                 .map(|it| it.preferring_ipv4(families::is_dual_stack(&data_dir))),
             http: public(flags.http.or(file.http.listen).unwrap_or((ANY, 8080).into())),
             https: flags.https.or(file.https.listen).map(public),
-            https_public_port: (file.https.public_port)
-                .and_then(|it| it.or_warn("https.public_port", &mut warnings)),
+            https_public_port: file
+                .https
+                .public_port
+                .map(|it| it.checked("https.public_port"))
+                .transpose()?,
             dns_hook: file.https.dns_hook,
             dns_program: flags.dns_program.or(file.routing.dns_program.clone()),
             certificates: certificates(file.https.certificate),
-            limits: limits(&file.http, &mut warnings),
+            limits: limits(&file.http)?,
             proxy_protocol: proxy_protocol(&file.http)?,
             countries_file: file.http.countries_file,
             trusted_proxies: file.http.trusted_proxies,
@@ -225,7 +225,7 @@ impl Config {
             admin,
             cache,
             distance: flags.raft_distance.or(file.raft.distance).unwrap_or_default(),
-            gone_after: file.raft.gone_after(&mut warnings),
+            gone_after: file.raft.gone_after()?,
             snapshot_every_entries: file.raft.entries_between_snapshots()?,
             log: Log {
                 form: flags.log_form.or(file.log.form).unwrap_or_default(),
@@ -237,7 +237,6 @@ impl Config {
             routing: file.routing.settings(file.http.advertise)?,
             dns: dns.map(|it| DnsSettings { listen: public(it.listen), ..it }),
             announced: file.anycast.addresses()?,
-            warnings,
             first_site: FirstSite::default(),
             source: Source::default(),
             local_origins: BTreeMap::new(),
@@ -273,20 +272,20 @@ fn pair(
     }
 }
 
-fn limits(given: &HttpTable, warnings: &mut Vec<String>) -> gateway::Limits {
+fn limits(given: &HttpTable) -> anyhow::Result<gateway::Limits> {
     let standard = gateway::Limits::default();
-    let drain = given.drain_seconds.and_then(|it| it.or_warn("http.drain_seconds", warnings));
-    let mut count = |given: Option<AtLeast<1>>, key| given?.or_warn(key, warnings);
-    gateway::Limits {
-        connections: count(given.connections_max, "http.connections_max")
+    let drain = given.drain_seconds.map(|it| it.checked("http.drain_seconds")).transpose()?;
+    let count = |given: Option<AtLeast<1>>, key| given.map(|it| it.checked(key)).transpose();
+    Ok(gateway::Limits {
+        connections: count(given.connections_max, "http.connections_max")?
             .unwrap_or(standard.connections),
         connections_per_viewer: count(
             given.connections_per_viewer_max,
             "http.connections_per_viewer_max",
-        ),
+        )?,
         drain: drain.map_or(standard.drain, Duration::from_secs),
         ..standard
-    }
+    })
 }
 
 /// Whether trusted proxies send headers of the PROXY protocol; then there must be some.
@@ -360,13 +359,18 @@ mod tests {
     }
 
     #[test]
-    fn limit_of_zero_connections_means_the_default() {
-        let http = "connections_max = 0\nconnections_per_viewer_max = 0";
-        let config = load(&format!("name = 'a'\n[http]\n{http}"), &[]).unwrap();
-        assert_eq!(config.limits.connections, gateway::Limits::default().connections);
-        assert_eq!(config.limits.connections_per_viewer, None);
-        let warning = "http.connections_max: 0 given, expected 1 or more, so the default applies";
-        assert_eq!((config.warnings.len(), config.warnings[0].as_str()), (2, warning));
+    fn number_outside_its_bounds_is_an_error() {
+        for (table, key) in [
+            ("http", "connections_max"),
+            ("http", "connections_per_viewer_max"),
+            ("https", "public_port"),
+        ] {
+            let error = load(&format!("name = 'a'\n[{table}]\n{key} = 0"), &[]).err().unwrap();
+            assert!(
+                format!("{error:#}").contains(&format!("{table}.{key}: 0 given, expected 1")),
+                "{error:#}"
+            );
+        }
     }
 
     #[test]

@@ -34,17 +34,6 @@ impl<const MIN: u64, const MAX: u64> Bounded<MIN, MAX> {
         Err(Misfit { key: key.to_owned(), problem })
     }
 
-    /// The same for a key whose bounds a release did not check, so that its files still load. A
-    /// value above the bounds counts as `MAX`, and one below as not set; both add a warning.
-    pub fn or_warn<T: TryFrom<u64>>(self, key: &str, warnings: &mut Vec<String>) -> Option<T> {
-        let used = (self.0 >= MIN).then_some(self.0.min(MAX));
-        if let Err(misfit) = self.checked::<T>(key) {
-            let name = used.map_or_else(|| "the default".to_owned(), |max| max.to_string());
-            warnings.push(format!("{misfit}, so {name} applies"));
-        }
-        used?.try_into().ok()
-    }
-
     /// Reads a field of a plain integer type, as `deserialize_with`.
     pub fn read<'de, D: Deserializer<'de>, T: TryFrom<u64>>(reader: D) -> Result<T, D::Error> {
         Self::deserialize(reader)?.narrowed()
@@ -152,17 +141,5 @@ mod tests {
         assert_eq!([1, 3].map(|it| Attempts::from(it).checked::<u8>("a")), [Ok(1), Ok(3)]);
         let error = Attempts::from(4).checked::<u8>("attempts").unwrap_err();
         assert_eq!(error.to_string(), "attempts: 4 given, expected 1 to 3");
-    }
-
-    #[test]
-    fn value_that_a_release_accepted_gets_a_warning() {
-        let mut warnings = Vec::new();
-        let used = [0, 2, 4].map(|it| Attempts::from(it).or_warn("a", &mut warnings));
-        assert_eq!(used, [None, Some(2_u8), Some(3)]);
-        let expected = [
-            "a: 0 given, expected 1 to 3, so the default applies",
-            "a: 4 given, expected 1 to 3, so 3 applies",
-        ];
-        assert_eq!(warnings, expected);
     }
 }

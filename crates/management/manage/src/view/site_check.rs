@@ -122,10 +122,9 @@ impl Capabilities {
                 self.edges_without_countries.join(", ")
             ));
         }
-        // A node of an earlier release lists none.
         let known = &self.nodes_and_regions;
         for name in site.origins.iter().flat_map(|origin| &origin.via) {
-            if !known.is_empty() && !known.contains(&name.to_string()) {
+            if !known.contains(&name.to_string()) {
                 found.push(format!(
                     "via names {name}, which is no node and no region: `shoal status` lists them"
                 ));

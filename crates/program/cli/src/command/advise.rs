@@ -71,7 +71,6 @@ async fn resolved(
     all: Vec<Arc<Distribution>>,
     globals: &Globals,
 ) -> anyhow::Result<Vec<Arc<Distribution>>> {
-    // Nodes of earlier releases have no route for policies.
     if !all.iter().any(|one| one.names_policies()) {
         return Ok(all);
     }

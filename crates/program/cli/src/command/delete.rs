@@ -111,7 +111,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     globals.show(&done, || text)
 }
 
-/// Uses the route of the kind where it has one, since nodes of earlier releases know no other.
+/// Uses the route of the kind where it has one, whose errors name it.
 fn deletion(Target { name: key, if_version }: &Target) -> anyhow::Result<Change> {
     let (kind, name) = (key.kind(), key.name());
     if if_version.is_some() {

@@ -84,7 +84,6 @@ pub(super) async fn begin(
 ) -> anyhow::Result<(Value, Drained)> {
     // Asked first, so that nothing can fail after the change.
     let status: Value = globals.admin.get("/v1/status", DEADLINE).await?;
-    // A node of an earlier release does not know the kind.
     let providers = globals.admin.get::<Resources>("/v1/resources/dns_provider", DEADLINE).await;
     let receipt = change(Method::PUT, name, retry, globals).await?;
     let drained = Drained {

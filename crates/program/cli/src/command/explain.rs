@@ -8,7 +8,7 @@ use std::time::Duration;
 use manage::view::{
     CachedEntries, CachedEntry, EvictedEntry, Handling, VersionedReport, VersionedSite,
 };
-use model::explanation::{Decision, ForwardedRequest, MatchedRule, NotCached, Step};
+use model::explanation::{Decision, ForwardedRequest, NotCached, Step};
 use model::{percent, tag};
 use ports::HITS_MAX;
 use serde::Serialize;
@@ -88,10 +88,7 @@ impl Display for Explained<'_> {
         let CachedEntries { entries, evicted, .. } = self.found;
         let [site, covered, hashed] = ["site", "behavior", "key"].map(|word| paint(DIM, word));
         writeln!(f, "{site} {distribution}  {covered} {behavior}  {hashed} {}", key.join(", "))?;
-        match &steps[..] {
-            [] => write_rules(f, self.handling)?,
-            steps => write_steps(f, steps)?,
-        }
+        write_steps(f, steps)?;
         if let Some(request) = &self.handling.origin_request {
             write_origin_request(f, request)?;
         }
@@ -147,18 +144,6 @@ pub(super) fn write_not_cached(
 ) -> fmt::Result {
     writeln!(f, "{}: {cause} ({reason})", paint(BOLD, heading))?;
     remedy.iter().try_for_each(|remedy| writeln!(f, "  to cache it: {remedy}"))
-}
-
-/// What a node of 0.3 says in place of the steps.
-fn write_rules(f: &mut fmt::Formatter<'_>, handling: &Handling) -> fmt::Result {
-    if let Some(prefix) = &handling.blocked_by {
-        writeln!(f, "{} by the prefix {prefix}", paint(DIM, "blocked"))?;
-    }
-    for MatchedRule { name, effect, is_enforced, .. } in &handling.rules {
-        let mode = if *is_enforced { "" } else { " (only counted)" };
-        writeln!(f, "{} {name}: {effect}{mode}", paint(DIM, "rule"))?;
-    }
-    Ok(())
 }
 
 fn write_origin_request(f: &mut fmt::Formatter<'_>, request: &ForwardedRequest) -> fmt::Result {

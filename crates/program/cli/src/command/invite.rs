@@ -66,11 +66,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     );
     let change = Change::new(Method::POST, "/v1/invites").json(&wanted)?;
     let written = retry.writer(&globals.admin).send_repeatable(&change).await?;
-    let mut invite: Invite = from_value(&written.answer)?;
-    // Nodes before 0.5 send none.
-    if invite.command.is_empty() {
-        invite.command = format!("shoal serve --join {}", invite.token);
-    }
+    let invite: Invite = from_value(&written.answer)?;
     if globals.json {
         output::json(serde_json::to_string(&invite)?);
         return Ok(());

@@ -6,20 +6,17 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::bail;
 use clap::Subcommand;
 use http::Method;
-use manage::view::{Status, StoreContent, StoreRequest, Stores};
+use manage::view::{StoreContent, StoreRequest, Stores};
 use model::DefinitionName;
-use model::limits::functions::STORE_BYTES_MAX;
 use serde_json::Value;
 use terminal::output::inline;
 
-use crate::client::{Admin, Change, Globals, Refused, Retry, Writer};
+use crate::client::{Change, Globals, Retry, Writer};
 
 const DEADLINE: Duration = Duration::from_secs(30);
-/// Bytes of keys and values that one command of an import has before protocol 4.
-const COMMAND_BYTES: usize = 1 << 20;
 
 /// Read and change the key-value stores of functions.
 #[derive(clap::Args)]
@@ -88,7 +85,8 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         What::Import { store, file, retry } => {
             let data = file::read(&file)?;
             let count = data.len();
-            let receipt = import(&store, data, &mut retry.writer(admin), admin).await?;
+            let values = data.into_iter().map(|(key, value)| (key, Some(value))).collect();
+            let receipt = change(&store, values, &mut retry.writer(admin)).await?;
             globals.show(&receipt, || format!("all nodes have {count} values\n"))?;
         }
         What::Get { store: None, .. } => {
@@ -113,46 +111,6 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         }
     }
     Ok(())
-}
-
-async fn import(
-    store: &DefinitionName,
-    data: BTreeMap<String, String>,
-    writer: &mut Writer<'_>,
-    admin: &Admin,
-) -> anyhow::Result<Value> {
-    let all = data.iter().map(|(key, value)| (key.clone(), Some(value.clone()))).collect();
-    match change(store, all, writer).await {
-        Err(error)
-            if matches!(Refused::code_of(&error), Some("too-large" | "unacceptable"))
-                && !has_protocol_4(admin).await? => {}
-        outcome => return outcome,
-    }
-    // Nodes of earlier releases take 4 MiB at once. The store is checked first, so that only a
-    // failure of the mesh can leave a part.
-    let mut after = match admin.get(&format!("/v1/stores/{store}"), DEADLINE).await {
-        Ok(StoreContent { values }) => values,
-        Err(error) if Refused::code_of(&error) == Some("no-such-definition") => BTreeMap::new(),
-        Err(error) => return Err(error),
-    };
-    after.extend(data.clone());
-    let total: usize = after.iter().map(|(key, value)| key.len() + value.len()).sum();
-    ensure!(total <= STORE_BYTES_MAX, "store: it would have more than 5 MB");
-    let (mut values, mut bytes) = (BTreeMap::new(), 0);
-    for (key, value) in data {
-        bytes += key.len() + value.len();
-        values.insert(key, Some(value));
-        if bytes > COMMAND_BYTES {
-            change(store, std::mem::take(&mut values), writer).await?;
-            bytes = 0;
-        }
-    }
-    change(store, values, writer).await
-}
-
-async fn has_protocol_4(admin: &Admin) -> anyhow::Result<bool> {
-    let status: Status = admin.get("/v1/status", DEADLINE).await?;
-    Ok(status.nodes.iter().all(|node| node.protocol >= Some(4)))
 }
 
 async fn change(

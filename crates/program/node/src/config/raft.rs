@@ -36,10 +36,10 @@ pub(super) struct RaftTable {
 }
 
 impl RaftTable {
-    pub(super) fn gone_after(&self, warnings: &mut Vec<String>) -> Duration {
+    pub(super) fn gone_after(&self) -> Result<Duration, Misfit> {
         let given =
-            self.gone_after_seconds.and_then(|it| it.or_warn("raft.gone_after_seconds", warnings));
-        Duration::from_secs(given.unwrap_or(30))
+            self.gone_after_seconds.map_or(Ok(30), |it| it.checked("raft.gone_after_seconds"));
+        given.map(Duration::from_secs)
     }
 
     pub(super) fn entries_between_snapshots(&self) -> Result<u64, Misfit> {

@@ -23,9 +23,6 @@ pub(crate) struct Files {
 
 impl Files {
     pub(crate) fn read(config: &Config) -> anyhow::Result<Files> {
-        for warning in &config.warnings {
-            tracing::warn!("{warning}");
-        }
         let admin_token = config.admin.token_file.as_deref().map(admin::Token::read).transpose()?;
         admin::Access::at(config.admin.listen, admin_token.clone())?;
         let pairs = [

@@ -46,7 +46,7 @@ pub(super) async fn authority(
         return default.request(&globals.admin).await;
     }
     ensure!(
-        mesh::capabilities(&globals.admin).await?.is_none_or(|it| it.has_certificate_authority),
+        mesh::capabilities(&globals.admin).await?.has_certificate_authority,
         "https = true: the mesh has no CA yet, and only a token for the whole mesh chooses one: ask \
          an administrator to apply an [acme] table"
     );

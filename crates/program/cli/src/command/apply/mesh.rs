@@ -1,8 +1,6 @@
 //! Warns of what the files need and the mesh lacks, and of lists that no site of the mesh uses.
 
-use bytes::Bytes;
-use http::{Method, StatusCode};
-use manage::view::{Capabilities, Distributions, Status, Tunnels};
+use manage::view::{Capabilities, Distributions, Tunnels};
 use model::Distribution;
 use model::resource::Document;
 use node::host::Machine;
@@ -18,9 +16,8 @@ pub(super) async fn warnings(
     globals: &Globals,
 ) -> anyhow::Result<Vec<String>> {
     let mut found = unused_lists(sites, definitions, &globals.admin).await?;
-    if sites.iter().any(Capabilities::matter_to)
-        && let Some(mut capabilities) = capabilities(&globals.admin).await?
-    {
+    if sites.iter().any(Capabilities::matter_to) {
+        let mut capabilities = capabilities(&globals.admin).await?;
         capabilities.has_certificate_authority |= sets_authority;
         found.extend(sites.iter().flat_map(|site| capabilities.warnings(site)));
     }
@@ -39,14 +36,9 @@ pub(super) async fn warnings(
     Ok(found)
 }
 
-/// What the mesh offers; `None` if the node is of an earlier release.
-pub(super) async fn capabilities(admin: &Admin) -> anyhow::Result<Option<Capabilities>> {
-    let answer = admin.call(Method::GET, "/v1/capabilities", Bytes::new(), DEADLINE).await?;
-    match answer.status {
-        StatusCode::OK => Ok(Some(admin.read(&answer)?)),
-        StatusCode::NOT_FOUND => Ok(None),
-        _ => Err(admin.refused(&answer).into()),
-    }
+/// What the mesh offers.
+pub(super) async fn capabilities(admin: &Admin) -> anyhow::Result<Capabilities> {
+    admin.get("/v1/capabilities", DEADLINE).await
 }
 
 /// The mesh's sites are only read if those in the files leave a list unused.

@@ -4,8 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bytes::Bytes;
-use http::{Method, StatusCode};
 use manage::view::{DistributionNames, Distributions};
 use model::sort::CollectTree;
 use model::{Distribution, DistributionName};
@@ -56,18 +54,8 @@ pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::R
         true => "/v1/distribution-names".to_owned(),
         false => format!("/v1/distribution-names?limit={}", given.len() + others_max),
     };
-    let answer = admin.call(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-    let (DistributionNames { names, total }, mut found) = match answer.status {
-        StatusCode::OK => (admin.read(&answer)?, named(admin, &given).await?),
-        // A node of an earlier version only lists everything.
-        StatusCode::NOT_FOUND => {
-            let all = list(admin, "").await?;
-            let names = all.iter().map(|one| one.name.clone()).collect();
-            (DistributionNames { names, total: all.len() }, all)
-        }
-        _ => return Err(admin.refused(&answer).into()),
-    };
-    found.retain(|one| given.contains(one.name.as_str()));
+    let DistributionNames { names, total } = admin.get(&target, DEADLINE).await?;
+    let found = named(admin, &given).await?;
     let others = names.into_iter().filter(|name| !given.contains(name.as_str()));
     Ok(Present {
         others: others.take(others_max).collect(),
@@ -79,12 +67,8 @@ pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::R
 async fn named(admin: &Admin, names: &BTreeSet<&str>) -> anyhow::Result<Vec<Arc<Distribution>>> {
     let mut found = Vec::new();
     for names in Vec::from_iter(names.iter().copied()).chunks(NAMES_PER_REQUEST) {
-        found.extend(list(admin, &format!("&names={}", names.join(","))).await?);
+        let target = format!("/v1/distributions?secrets=true&names={}", names.join(","));
+        found.extend(admin.get_documents::<Distributions>(&target, DEADLINE).await?.distributions);
     }
     Ok(found)
-}
-
-async fn list(admin: &Admin, filter: &str) -> anyhow::Result<Vec<Arc<Distribution>>> {
-    let target = format!("/v1/distributions?secrets=true{filter}");
-    Ok(admin.get_documents::<Distributions>(&target, DEADLINE).await?.distributions)
 }

@@ -76,10 +76,6 @@ pub(super) async fn join(
     let issued =
         request(token, &key, known.as_ref(), &mut search).await.context("cannot join the mesh")?;
     let name = Credentials::named(&issued)?;
-    // Older nodes do not check the name.
-    if let Some(known) = known {
-        ensure!(known == name, other_name(&name, &known));
-    }
     let credentials = Credentials::install(&tls, &key, &issued, Machine.wall())?;
     output::note(format!("joined as {name} {}", search.describe(&credentials.identity().region)));
     let seeds: Vec<String> = issued.seeds.iter().map(|seed| format!("\"{seed}\"")).collect();

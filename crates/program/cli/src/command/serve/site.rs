@@ -191,7 +191,7 @@ impl Guide {
             let known = present.as_ref().and_then(|site| site.origins.first());
             origin.via = match known.filter(|known| asked_at(known) == asked_at(origin)) {
                 Some(known) => known.via.clone(),
-                None if is_origin_new && origin.is_loopback() && self.mesh_has_via().await => {
+                None if is_origin_new && origin.is_loopback() => {
                     vec![self.node.clone()]
                 }
                 None => Vec::new(),
@@ -212,14 +212,6 @@ impl Guide {
             output::note(format!("--origin {url} has no effect: the site `{NAME}` {reason}"));
         }
         Ok(None)
-    }
-
-    /// Whether no node is too old for an origin with `via`.
-    async fn mesh_has_via(&self) -> bool {
-        let status = self.client.get::<manage::view::Status>("/v1/status", DEADLINE).await;
-        status.is_ok_and(|status| {
-            status.nodes.iter().all(|node| node.protocol.is_none_or(|it| it >= 5))
-        })
     }
 
     async fn present(&self) -> anyhow::Result<Option<Distribution>> {
