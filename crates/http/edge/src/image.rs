@@ -11,7 +11,7 @@ use policy::Denied;
 use policy::image::ImageRequest;
 use ports::Account;
 use ports::resolved::Resolved;
-use serve::{Response, World};
+use serve::Response;
 
 use crate::decision::Handler;
 use crate::refusal::{Refusal, RuleAnswer};
@@ -84,7 +84,6 @@ pub(crate) fn go_on_with(
 /// Takes the parameters out of the URL. A purge of the viewer's URL still covers its response, and
 /// so does one of any URL that is rounded to the same size.
 pub(crate) fn take_parameters(
-    world: &World,
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<ImagePlan>, Refusal> {

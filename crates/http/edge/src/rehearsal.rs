@@ -17,13 +17,13 @@ use std::time::Duration;
 use control::{Batch, Change, State};
 use futures_util::FutureExt;
 use model::limits::rollouts::{REHEARSAL_TIMEOUT, REHEARSALS_MAX, SITE_REHEARSALS_MAX};
-use model::rehearsal::{FindingKind, Findings, Group, Occurrences, RehearsalId};
+use model::rehearsal::{Findings, Group, Occurrences, RehearsalId};
 use model::resource::Key;
 use model::sort::CollectTree;
 use model::test_switches::{scaled, timeout_factor};
 use model::{Host, Path, evidence};
 use ports::Functions;
-use serve::{World, lock};
+use serve::lock;
 use wire::rollouts::RehearsedSamples;
 
 use crate::Edge;
@@ -123,14 +123,13 @@ async fn run(edge: Arc<Edge>, id: RehearsalId, sandboxes: [Arc<Edge>; 2]) {
             let mut progress = lock(&rehearsal.progress);
             progress.taken = progress.taken.saturating_sub(job.weight.into());
             sample::add(&edge.world, &mut progress.samples, &job, (&current, &candidate));
-            note(&edge.world, &mut progress.findings, &mut contents, &job, (&current, &candidate));
+            note(&mut progress.findings, &mut contents, &job, (&current, &candidate));
         }
         edge.world.host.sleep(pause).await;
     }
 }
 
 fn note(
-    world: &World,
     findings: &mut Findings,
     contents: &mut Contents,
     job: &Job,

@@ -6,7 +6,7 @@
 //! follows another waits for that.
 
 use std::iter::once;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use bytes::Bytes;
 use control::{AddedPurge, Admission, Command, CommandId, Envelope, Outcome, Refusal};
@@ -109,8 +109,7 @@ fn admit(node: &Follow, commands: Vec<Decoded>) -> Vec<Admitted> {
     let mut envelopes: Vec<_> = envelopes.into_iter().flatten().collect();
     let state = node.replica.state();
     let mut admitted = Vec::with_capacity(waiting.len());
-    let date = node.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    if let Some(first) = state.end_of_old_modes(|| node.host.dice(), (&node.name, date)) {
+    if let Some(first) = state.end_of_old_modes(|| node.host.dice(), &node.name) {
         admitted.push((encode_envelope(first.id, first.actor.as_ref(), &first.command), None));
         envelopes.insert(0, first);
     }

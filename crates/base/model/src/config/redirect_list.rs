@@ -160,10 +160,6 @@ impl Source {
     pub fn example(&self) -> Path {
         Path::parse(&self.path.as_str().replace('*', "x")).unwrap_or_else(|_| self.path.clone())
     }
-
-    fn has_wildcard(&self) -> bool {
-        Pattern::of(&self.path).is_some() || self.host.iter().any(|it| it.as_str().contains('*'))
-    }
 }
 
 impl TryFrom<String> for Source {

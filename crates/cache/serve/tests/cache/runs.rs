@@ -5,7 +5,6 @@
 use std::time::Duration;
 
 use lab::{Ask, Fault, Gate, Lab, Large, Reply, Viewer};
-use model::Tier;
 use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
 use placement::RUN_SLICES;
 use ports::Entry;

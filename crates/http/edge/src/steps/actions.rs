@@ -343,10 +343,7 @@ pub(super) fn image(cx: &mut Context<'_>) -> Flow {
     if cx.request.site().images.is_off() {
         return NEXT;
     }
-    check(
-        image::take_parameters(&cx.edge.world, cx.request, cx.account)
-            .map(|plan| cx.progress.image = plan),
-    )
+    check(image::take_parameters(cx.request, cx.account).map(|plan| cx.progress.image = plan))
 }
 
 /// Lets a purge of the file's usual URL cover the response: that of an odd spelling, that of the

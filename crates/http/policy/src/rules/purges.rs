@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use model::rule::{Conditions, Target};
-use model::{Distribution, Glob, Invalidation, Path, Scope, Tag};
+use model::{Distribution, Path, Scope, Tag};
 
 use super::target;
 use crate::image;

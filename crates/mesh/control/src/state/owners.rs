@@ -24,11 +24,11 @@ impl State {
     pub fn end_of_old_modes(
         &self,
         random: impl FnOnce() -> u128,
-        (node, time): (&model::NodeName, u64),
+        node: &model::NodeName,
     ) -> Option<crate::Envelope> {
         (self.mesh.is_some() && !(self.has_batches && self.has_owners)).then(|| {
             let name = RESERVED_NAMES[0].parse().expect("it is a name");
-            let actor = Actor { name, token: None, address: None, node: node.clone(), time };
+            let actor = Actor { name, token: None, address: None, node: node.clone(), time: 0 };
             let id = crate::CommandId::of_change(random());
             crate::Envelope { id, actor: Some(actor), command: Command::Owners(Vec::new()) }
         })

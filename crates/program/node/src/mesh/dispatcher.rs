@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use gateway::SessionKeys;
 use membership::Gossip;
-use model::{Instance, NodeName, Region, Tier};
+use model::{NodeName, Region, Tier};
 use origins::Outbound;
 use serve::World;
 use tracing::Instrument;

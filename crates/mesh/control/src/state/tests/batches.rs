@@ -1,7 +1,7 @@
 //! `Command::Apply`: metadata, conditions, all or nothing, and its released forms.
 
 use model::resource::{Document, Key, Kind, Resource};
-use model::{FunctionCode, FunctionStages, KeyGroup, Store};
+use model::{FunctionCode, FunctionStages, KeyGroup};
 use serde_json::json;
 
 use super::definitions::KEY;
@@ -135,26 +135,4 @@ fn publishing_needs_the_code_that_was_checked() {
     assert_eq!(live(&log), "one");
     log.apply(vec![publish(function("two", None))]).unwrap();
     assert_eq!(live(&log), "two");
-}
-
-/// Few names, so that changes collide.
-fn choices() -> Vec<Change> {
-    let mut restricted = distribution("shop", &["a.example"]);
-    restricted.default_cache_behavior.trusted_key_groups = vec!["g".parse().unwrap()];
-    let ca = document(Kind::Acme, json!({ "directory": "https://ca.example/" }));
-    let puts = [
-        site("shop", "b.example"),
-        site("blog", "a.example"),
-        Change::put(restricted),
-        public_key("k"),
-        group("g", "k"),
-        Change::put(Store { name: "s".parse().unwrap() }),
-        Change::put(function("one", Some("s"))),
-        Change::put(function("two", None)),
-        Change::put(ca),
-    ];
-    let deletions = puts.iter().map(|put| Change::delete(put.key()));
-    let creations = puts[..5].iter().map(|put| put.clone().only_if(Condition::Absent));
-    let others = deletions.chain(creations).chain([publish(function("two", None))]);
-    puts.iter().cloned().chain(others).collect()
 }

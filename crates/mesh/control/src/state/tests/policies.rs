@@ -5,7 +5,6 @@ use serde_json::json;
 
 use super::batches::document;
 use super::*;
-use crate::command::Batch;
 
 fn pages(ttl: u32) -> Change {
     Change::put(document(Kind::CachePolicy, json!({ "name": "pages", "min_ttl_seconds": ttl })))
@@ -48,11 +47,4 @@ fn policy_must_be_valid_and_exist_while_it_is_named() {
     assert_eq!(refusal(vec![user("shop"), pages(5)]), "");
     let used = "the site shop uses the cache policy pages: change that first";
     assert_eq!(refusal(vec![Change::delete(pages(5).key())]), used);
-}
-
-#[test]
-fn policies_have_no_released_command() {
-    for change in [pages(5), user("shop")] {
-        let batch = Batch { changes: vec![change], ..Batch::default() };
-    }
 }

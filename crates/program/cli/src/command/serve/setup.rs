@@ -8,13 +8,12 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, bail};
 use model::{NodeName, Region, Tiers};
 use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
-use node::certify::other_name;
 use node::config::Config;
 use node::host::Machine;
 use node::region_search::RegionSearch;
