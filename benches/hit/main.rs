@@ -140,10 +140,8 @@ fn restricted(lab: &Lab) -> Command {
     let mut site = known.clone();
     site.default_cache_behavior.trusted_key_groups = vec!["g".parse().expect("a letter")];
     let definitions = serde_json::from_value(definitions).expect("definitions");
-    Command::PutSite {
-        given: Site { definitions, distributions: vec![site] },
-        known: Site { distributions: vec![known], ..Site::default() },
-    }
+    let known = Site { distributions: vec![known], ..Site::default() };
+    Command::Apply(Site { definitions, distributions: vec![site] }.changes(&known).into())
 }
 
 #[divan::bench(args = [0, 1_000, 100_000, PURGES_MAX], sample_size = 100)]

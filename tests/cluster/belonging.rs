@@ -34,7 +34,7 @@ async fn who_stole_a_certificate_can_do_little_and_nothing_once_it_is_revoked() 
     let edge = name("edge-eu-1");
     stage.kill(&edge).await?;
     let thief = links(load(&stage, "edge-eu-1")?, instance(&stage, "edge-eu-1")?)?;
-    let delete = || Command::DeleteDistribution("demo".parse().expect("a name"));
+    let delete = || Command::delete(&"demo".parse::<model::DistributionName>().expect("a name"));
     let takes_out = || Command::Revoke { name: name("mid-us-1"), issued_before: u64::MAX };
     is_refused(&stage, &thief, takes_out, "is an edge").await?;
 

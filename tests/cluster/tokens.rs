@@ -134,8 +134,10 @@ async fn edge_changes_nothing_by_itself_once_tokens_are_required() -> Result<()>
     stage.kill(&stolen).await?;
     let thief = links(load(&stage, stolen.as_str())?, instance(&stage, stolen.as_str())?)?;
     for node in stage.running() {
-        let (to, delete) =
-            (Target::Seed(node.mesh_address), Command::DeleteDistribution("shop".parse()?));
+        let (to, delete) = (
+            Target::Seed(node.mesh_address),
+            Command::delete(&"shop".parse::<model::DistributionName>()?),
+        );
         let Err(refusal) = answer(&thief, &to, submission(delete)).await? else { bail!("taken") };
         ensure!(refusal.contains("requires tokens"), "{refusal}");
         let export = ExportKeys { recipient: String::new(), vault: Default::default() };

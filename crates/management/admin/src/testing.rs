@@ -114,8 +114,9 @@ impl FakeBackend {
         let member = member("beta", 2);
         backend.apply(CommandId(2), Command::Join { member, replaces: None }).unwrap();
         for (at, name, alias) in [(3, "shop", "*.shop.example"), (4, "blog", "blog.example")] {
-            let distribution = serde_json::from_value(distribution(name, alias)).unwrap();
-            backend.apply(CommandId(at), Command::PutDistribution(distribution)).unwrap();
+            let distribution: model::Distribution =
+                serde_json::from_value(distribution(name, alias)).unwrap();
+            backend.apply(CommandId(at), Command::put(distribution)).unwrap();
         }
         Arc::new(backend)
     }
@@ -142,7 +143,7 @@ impl FakeBackend {
 
     /// Deletes a distribution.
     pub(crate) fn remove(&self, distribution: &str) {
-        self.say(Command::DeleteDistribution(distribution.parse().unwrap()));
+        self.say(Command::delete(&distribution.parse::<model::DistributionName>().unwrap()));
     }
 
     /// The last command received.

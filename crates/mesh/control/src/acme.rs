@@ -28,6 +28,7 @@ impl Document for CertificateAuthority {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     /// Certificates are ordered from this authority from now on.
+    #[non_exhaustive]
     Use {
         /// The authority.
         #[serde(with = "document")]
@@ -36,6 +37,7 @@ pub enum Change {
         eab_key: Option<Sealed>,
     },
     /// No certificates are ordered any more.
+    #[non_exhaustive]
     Stop,
     /// The mesh has an account with the authority.
     Register {

@@ -3,9 +3,9 @@
 mod batch;
 mod envelope;
 mod id;
-mod released;
 mod rollout;
 mod settings;
+mod site;
 
 use model::cloudfront::InvalidationBatch;
 use model::{
@@ -30,6 +30,7 @@ pub use rollout::{Step, Target};
 
 /// A change of the replicated state. Add new kinds at the end, since bincode stores a kind as its
 /// index. Never change an existing kind; only documents such as [`Distribution`] can get new keys.
+/// The kinds that are `#[non_exhaustive]` are only read from old logs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(
     clippy::large_enum_variant,
@@ -62,8 +63,10 @@ pub enum Command {
         instance: Instance,
     },
     /// A distribution is created or replaced.
+    #[non_exhaustive]
     PutDistribution(#[serde(with = "document")] Distribution),
     /// A distribution is deleted, with everything cached for it.
+    #[non_exhaustive]
     DeleteDistribution(DistributionName),
     /// Cached content is purged.
     Invalidate(Invalidation),
@@ -115,6 +118,7 @@ pub enum Command {
         now: u64,
     },
     /// Several distributions are created or replaced: all of them, or none.
+    #[non_exhaustive]
     PutDistributions {
         /// The distributions.
         #[serde(with = "document::list")]
@@ -143,6 +147,7 @@ pub enum Command {
     /// A new vault replaces the present one.
     DrawVault(NewVault),
     /// A secret is added to the vault, or replaced.
+    #[non_exhaustive]
     PutSecret {
         /// Its name.
         name: SecretName,
@@ -150,8 +155,10 @@ pub enum Command {
         secret: Sealed,
     },
     /// A secret is deleted, if there is one of that name.
+    #[non_exhaustive]
     DeleteSecret(SecretName),
     /// A certificate for viewers is added or replaced.
+    #[non_exhaustive]
     PutCertificate {
         /// Its name.
         name: CertificateName,
@@ -161,6 +168,7 @@ pub enum Command {
         key: Sealed,
     },
     /// A certificate for viewers is deleted, with its key.
+    #[non_exhaustive]
     DeleteCertificate(CertificateName),
     /// Something about the certificates that the mesh orders itself changes.
     Acme(acme::Change),
@@ -172,6 +180,7 @@ pub enum Command {
         region: Region,
     },
     /// Distributions and definitions are created or replaced: all of them, or none.
+    #[non_exhaustive]
     PutSite {
         /// What is written.
         given: Site,
@@ -180,6 +189,7 @@ pub enum Command {
         known: Site,
     },
     /// A definition is deleted. A public key is also removed from its groups.
+    #[non_exhaustive]
     DeleteDefinition(Definition),
     /// No new viewers are sent to a node.
     Drain(NodeName),
@@ -188,8 +198,9 @@ pub enum Command {
     /// Nodes answer DNS queries for this zone, instead of the last one.
     ServeZone(Zone),
     /// Functions, or what they read, change.
+    #[non_exhaustive]
     Functions(functions::Change),
-    /// Resources change. Since protocol 4, it replaces the commands for single kinds.
+    /// Resources change.
     Apply(Batch),
     /// Stores the next part of a batch that is too large for one command. It has no effect yet.
     Stage {
@@ -213,17 +224,27 @@ pub enum Command {
     },
     /// A rollout starts, moves on or ends.
     Rollout(Step),
-    /// From here on, the owners of resources are recorded. It needs protocol 5. A restore sends it
+    /// From here on, the owners of resources are recorded. A restore sends it
     /// first, with the owners of what it will create.
     Owners(Vec<Assignment>),
     /// Every member has applied this position. The leader logs it for distributions with
-    /// `when_fenced = "stale-if-error"`, which need protocol 5.
+    /// `when_fenced = "stale-if-error"`.
     AppliedByAll(LogPosition),
-    /// What the mesh knows about the records of a domain changes. It needs protocol 7.
+    /// What the mesh knows about the records of a domain changes.
     Dns(dns::Change),
 }
 
 impl Command {
+    /// Creates or replaces one resource.
+    pub fn put(document: impl Into<model::resource::Document>) -> Command {
+        Command::Apply(vec![Change::put(document)].into())
+    }
+
+    /// Deletes one resource.
+    pub fn delete(key: impl Into<model::resource::Key>) -> Command {
+        Command::Apply(vec![Change::delete(key.into())].into())
+    }
+
     /// The changes of resources that it has, now or for later.
     pub fn given_changes(&self) -> &[Change] {
         match self {

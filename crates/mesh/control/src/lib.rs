@@ -31,6 +31,7 @@ pub mod invalidation_batches;
 pub mod rollouts;
 pub mod shields;
 pub mod state;
+mod stored;
 pub mod orders;
 pub mod tentative;
 

@@ -60,6 +60,7 @@ use crate::processes::Processes;
 use crate::quota::Flush;
 use crate::rollouts::Rollouts;
 use crate::stale_if_error::StaleIfError;
+use crate::stored::Modes;
 use crate::times::Times;
 use crate::vault::Vault;
 
@@ -93,13 +94,7 @@ pub struct State {
     stale_if_error: StaleIfError,
     /// What operators configure. The fields for single kinds are its indexes.
     table: Table,
-    /// Whether the log has had a batch or an actor, which came with protocol 4.
-    has_batches: bool,
-    /// Whether a purge has covered a path with every query. Nodes before protocol 7 would ignore its
-    /// record, so this keeps them from reading the snapshot.
-    has_path_purges: bool,
-    /// Whether the log has had a [`Command::Owners`], which came with protocol 5.
-    has_owners: bool,
+    pub(crate) modes: Modes,
     staged: OrdMap<CommandId, Staged>,
     audit: Trail,
     distributions: Distributions,
@@ -304,7 +299,8 @@ impl State {
         if self.mesh.is_none() {
             return Err(Refusal::NotFormed);
         }
-        self.has_batches |= entry.actor.is_some() || matches!(entry.command, Command::Apply(_));
+        self.modes.has_batches |=
+            entry.actor.is_some() || matches!(entry.command, Command::Apply(_));
         entry.actor.iter().for_each(|actor| self.expire_parts(actor.time));
         self.token_of(entry.actor.as_ref())?;
         let mut assembled = None;

@@ -94,7 +94,7 @@ fn is_own_business(speaker: &Speaker, command: &Command) -> bool {
     match command {
         Command::Join { member, .. } => member.name == speaker.name,
         Command::Drain(name) | Command::Undrain(name) => *name == speaker.name,
-        Command::Acme(change) => !matches!(change, Change::Use { .. } | Change::Stop),
+        Command::Acme(change) => !matches!(change, Change::Use { .. } | Change::Stop { .. }),
         // `hand_on` has checked that these concern the speaker.
         Command::Leave { .. }
         | Command::Start { .. }
@@ -188,16 +188,16 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         Command::Acme(Change::Claim { by, .. }) => Some(&by.node),
         Command::ShareVault { .. }
         | Command::PutSecret { .. }
-        | Command::DeleteSecret(_)
+        | Command::DeleteSecret { .. }
         | Command::PutCertificate { .. }
-        | Command::DeleteCertificate(_)
+        | Command::DeleteCertificate { .. }
         | Command::Acme(_)
         | Command::PlaceShields { .. }
         | Command::PutSite { .. }
-        | Command::DeleteDefinition(_)
-        | Command::PutDistribution(_)
+        | Command::DeleteDefinition { .. }
+        | Command::PutDistribution { .. }
         | Command::PutDistributions { .. }
-        | Command::DeleteDistribution(_)
+        | Command::DeleteDistribution { .. }
         | Command::Invalidate(_)
         | Command::CreateInvalidation { .. }
         | Command::Change(_)
@@ -205,7 +205,7 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         | Command::Undrain(_)
         | Command::ServeZone(_)
         | Command::Dns(_)
-        | Command::Functions(_)
+        | Command::Functions { .. }
         | Command::Apply(_)
         | Command::Rollout(_)
         | Command::Owners(_)

@@ -103,7 +103,7 @@ impl Lab {
         }
         let founder = members[0].clone();
         lab.log(Command::Form { mesh: "lab".into(), founder, times: TIMES, secret: SECRET });
-        lab.log(Command::PutDistribution(distribution(Purging::default())));
+        lab.log(Command::put(distribution(Purging::default())));
         lab.catch_up_all();
         lab
     }
@@ -247,7 +247,7 @@ impl Lab {
     pub fn configure(&self, change: impl FnOnce(&mut Distribution)) {
         let mut shop = distribution(Purging::default());
         change(&mut shop);
-        self.log(Command::PutDistribution(shop));
+        self.log(Command::put(shop));
         self.catch_up_all();
     }
 

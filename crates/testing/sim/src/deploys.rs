@@ -38,7 +38,7 @@ pub(crate) fn founding() -> Command {
     };
     site.default_cache_behavior.compress = true;
     site.default_cache_behavior.cache_policy.enable_accept_encoding_gzip = true;
-    Command::PutDistribution(site)
+    Command::put(site)
 }
 
 /// What its origin answers at `now`.

@@ -114,7 +114,7 @@ mod tests {
     fn a_new_process_starts_where_the_old_one_was() {
         let at = |index| LogPosition::new(0, index);
         let purge = |id| {
-            let command = Command::DeleteDistribution("shop".parse().unwrap());
+            let command = Command::delete(&"shop".parse::<model::DistributionName>().unwrap());
             Entry(vec![codec::encode(&Envelope::new(CommandId(id), command))]).encode()
         };
         let (disk, old) = (Disk::default(), Replica::default());

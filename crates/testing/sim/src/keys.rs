@@ -65,7 +65,7 @@ pub(crate) fn founding() -> Command {
         ..films.expect("the URL of an origin")
     };
     let given = Site { definitions, distributions: vec![films] };
-    Command::PutSite { given, known: Site::default() }
+    Command::Apply(given.changes(&Site::default()).into())
 }
 
 /// Shows signatures to all edges and deletes keys until the time `until`.
@@ -74,7 +74,7 @@ pub(crate) async fn work(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
     while stage.setting.now() < until {
         let edges = stage.ready(stage.setting.scenario.edges());
         if deleted.len() < KEYS && dice.below(TRIES) == 0 && !edges.is_empty() {
-            let command = Command::DeleteDefinition(Definition::PublicKey(name(deleted.len())));
+            let command = Command::delete(&Definition::PublicKey(name(deleted.len())));
             let node = *dice.pick(&edges);
             deleted.push(operators::fence(&stage, node, stage.new_id(), command));
         }

@@ -57,7 +57,7 @@ pub(crate) async fn form(stage: &Arc<Stage>) {
     });
     join_all(joins).await;
     for distribution in distributions(&stage.setting.scenario) {
-        settle(stage, members.len() - 1, Command::PutDistribution(distribution)).await;
+        settle(stage, members.len() - 1, Command::put(distribution)).await;
     }
     if let Some(command) = place_shields(&stage.setting.scenario) {
         settle(stage, 0, command).await;
@@ -129,7 +129,7 @@ pub(crate) fn founding(scenario: &Scenario) -> Vec<Bytes> {
     let news = (scenario.profile == Profile::StaleIfError)
         .then(|| crate::stale_if_error::put(model::WhenFenced::StaleIfError));
     let app = (scenario.profile == Profile::Deploys).then(crate::deploys::founding);
-    let commands = commands.chain(sites.map(Command::PutDistribution));
+    let commands = commands.chain(sites.map(Command::put));
     let commands = commands.chain(ordering).chain(keys).chain(news).chain(app);
     let commands = commands.chain(place_shields(scenario));
     let envelopes = (1..)

@@ -60,7 +60,7 @@ pub(crate) fn founding(edges: &[Member]) -> Vec<Command> {
     let account = Account { thumbprint: "simulated".into() };
     let ordering = [
         Command::DrawVault(vault),
-        Command::Acme(Change::Use { authority, eab_key: None }),
+        Command::put(authority),
         Command::Acme(Change::Register { directory, account, key: sealed(), replaces: None }),
     ];
     edges.iter().map(announce).chain(ordering).collect()

@@ -27,7 +27,7 @@ const ORIGIN_PERIOD_SECONDS: u64 = 4;
 /// The command that creates or changes the site.
 pub(crate) fn put(when_fenced: WhenFenced) -> Command {
     let site = Distribution::of_origin(name(), "http://news.example");
-    Command::PutDistribution(Distribution {
+    Command::put(Distribution {
         aliases: vec![Host::parse(HOST).expect("a host name")],
         purging: Purging { when_fenced, ..Purging::default() },
         ..site.expect("the URL of an origin")

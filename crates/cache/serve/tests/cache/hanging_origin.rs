@@ -14,7 +14,7 @@ const BLOG: &str = "blog.example";
 fn with_blog(lab: Lab) -> Lab {
     let blog = Distribution::of_origin("blog".parse().unwrap(), "http://other.example").unwrap();
     let aliases = vec![Host::parse(BLOG).unwrap()];
-    lab.log(control::Command::PutDistribution(Distribution { aliases, ..blog }));
+    lab.log(control::Command::put(Distribution { aliases, ..blog }));
     lab.catch_up_all();
     lab.origin.on("/well", Reply::new(FRESH, "well"));
     lab

@@ -238,7 +238,7 @@ fn failed_health_check_of_one_site_does_not_concern_another_with_the_same_server
     let path = Path::parse("/up").unwrap();
     blog.origins[0].health_check =
         Some(HealthCheck { path, interval_seconds: 1, timeout_seconds: None });
-    lab.log(control::Command::PutDistribution(blog.clone()));
+    lab.log(control::Command::put(blog.clone()));
     lab.catch_up("s1");
     lab.origin.on("/up", Reply::status(404, "", "none"));
     lab.spawn(Box::pin(serve::tend(world.clone())));

@@ -24,7 +24,7 @@ pub(super) fn restricted(change: impl FnOnce(&mut Distribution)) -> Lab {
         ..Definitions::default()
     };
     let given = Site { definitions, distributions: Vec::new() };
-    lab.log(Command::PutSite { given, known: Site::default() });
+    lab.log(Command::Apply(given.changes(&Site::default()).into()));
     lab.log(Command::Apply(super::two_sites::definitions("own").into()));
     lab.configure(|shop| {
         shop.cache_behaviors = vec![CacheBehavior {
@@ -121,7 +121,7 @@ fn a_deleted_key_opens_nothing_not_even_what_is_cached() {
     let lab = restricted(|_| {});
     assert_eq!(lab.get("e1", &good("/video/a")).status(), 200);
     let key = Definition::PublicKey("signer".parse().unwrap());
-    lab.log(Command::DeleteDefinition(key));
+    lab.log(Command::delete(&key));
     assert_eq!(lab.get("e1", &good("/video/a")).status(), 200, "this node does not know yet");
     lab.catch_up("e1");
     let viewer = lab.get("e1", &good("/video/a"));

@@ -36,7 +36,7 @@ fn order(lab: &Lab) {
     let account = Account { thumbprint: "thumb".into() };
     let by = Claimant { node: "e1".parse().unwrap(), incarnation: 1 };
     let say = |change| lab.log(Command::Acme(change));
-    say(Change::Use { authority, eab_key: None });
+    lab.log(Command::put(authority));
     say(Change::Register { directory, account, key: sealed(), replaces: None });
     let claim = say(Change::Claim { host: host.clone(), by, lasts_ms: 1, replaces: None });
     let challenge = |proof, token: &str| Challenge { proof, token: token.into() };

@@ -32,7 +32,7 @@ fn paying_with_room(bytes: u64) -> Lab {
         ..Definitions::default()
     };
     let given = Site { definitions, distributions: Vec::new() };
-    lab.log(Command::PutSite { given, known: Site::default() });
+    lab.log(Command::Apply(given.changes(&Site::default()).into()));
     lab.configure(|shop| {
         shop.default_cache_behavior.field_level_encryption = Some(name("payment"));
     });

@@ -178,7 +178,7 @@ fn add_first_site(lab: &Lab) {
     first.origins[0] = model::Origin { id, ..shop.origins[0].clone() };
     let unrelated = serde_json::json!([{ "when": { "path": "/.git/*" }, "block": true }]);
     first.rules = serde_json::from_value(unrelated).unwrap();
-    lab.log(control::Command::PutDistribution(first));
+    lab.log(control::Command::put(first));
     lab.catch_up_all();
 }
 

@@ -113,6 +113,17 @@ impl From<Vec<Change>> for Batch {
 }
 
 impl Change {
+    /// Adds or replaces a certificate, with its sealed private `key`.
+    pub(crate) fn put_certificate(
+        name: &model::CertificateName,
+        given: &model::Certificate,
+        key: &Sealed,
+    ) -> Change {
+        let named =
+            model::NamedCertificate { name: name.clone(), certificate: given.clone().into() };
+        Change::put(named).with_secret(Some(key.clone()))
+    }
+
     /// An unconditional put that keeps the tags.
     pub fn put(document: impl Into<Document>) -> Change {
         let document = document.into();

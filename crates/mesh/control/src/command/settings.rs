@@ -4,18 +4,11 @@
 use model::resource::Document;
 
 use crate::command::{Change, Command, Condition, Step, Target};
-use crate::functions;
 
 impl Command {
     /// The settings of people that it changes; `None` for purges, and for what nodes do themselves.
     pub fn settings(&self) -> Option<String> {
         match self {
-            Command::Functions(functions::Change::Publish { name, .. }) => {
-                Some(format!("function {name}"))
-            }
-            Command::Functions(functions::Change::Store { store, .. }) => {
-                Some(format!("key-value store {store}"))
-            }
             Command::Drain(node) => Some(format!("{node} drained")),
             Command::Undrain(node) => Some(format!("{node} no longer drained")),
             Command::ServeZone(zone) => Some(format!("zone {}", zone.name)),

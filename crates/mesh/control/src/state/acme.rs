@@ -190,7 +190,7 @@ impl State {
         let name: Result<CertificateName, _> = host.as_str().parse();
         let name = name.map_err(|_| Refusal::NotOrdered(host.clone()))?;
         // It stays when its alias is removed, so it counts against the quota of the site.
-        let site = self.distribution_for(host).filter(|_| self.has_owners);
+        let site = self.distribution_for(host).filter(|_| self.modes.has_owners);
         let writer = site.map(|site| Writer::of(Arc::new([site.name.clone()].into())));
         let by = Source { writer: writer.as_ref(), ..Source::released(at) };
         *self = self.written(&[command::Change::put_certificate(&name, certificate, key)], by)?;

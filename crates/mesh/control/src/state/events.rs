@@ -22,8 +22,7 @@ impl State {
 
     /// Records `command`, which `envelope` stood for, and which has just taken effect.
     pub(super) fn record(&mut self, position: LogPosition, envelope: &Envelope, command: &Command) {
-        // Until then, nodes of earlier releases must be able to read the snapshots.
-        if !self.has_batches || (envelope.actor.is_none() && envelope.id.is_of_change()) {
+        if !self.modes.has_batches || (envelope.actor.is_none() && envelope.id.is_of_change()) {
             return;
         }
         let events = self.events(command);
@@ -38,7 +37,7 @@ impl State {
         let entry = Arc::new(Entry { position, time, actor, events });
         if let Some(purge) = command.as_purge() {
             let is_own = |source: &Key| source.name() == purge.distribution.as_str();
-            return self.audit.purges.push(entry, self.has_owners.then_some(&is_own));
+            return self.audit.purges.push(entry, self.modes.has_owners.then_some(&is_own));
         }
         let writer = self.recorded_writer(envelope.actor.as_ref());
         let table = &self.table;

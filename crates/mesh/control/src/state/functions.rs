@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use model::limits::functions::STORES_BYTES_MAX;
-use model::{Definition, DefinitionName, FunctionCode, FunctionStages, LogPosition, Store};
+use model::{DefinitionName, FunctionCode, FunctionStages, LogPosition, Store};
 
 use crate::command::{self, Refusal};
 use crate::functions::{Change, Function, Stages, Values};
@@ -41,29 +41,13 @@ impl State {
         at: LogPosition,
         change: &Change,
     ) -> Result<(), Refusal> {
-        let put = |document| [command::Change::put(document)];
-        match change {
-            Change::Put { name, code, store } => {
-                let development = FunctionCode { code: code.clone(), store: store.clone() };
-                self.write(at, &put(FunctionStages { name: name.clone(), development, live: None }))
-            }
-            Change::Publish { name, version } => {
-                let definition = || Definition::Function(name.clone());
-                let known = self.function(name);
-                let stages = known.ok_or_else(|| Refusal::NoSuchDefinition(definition()))?;
-                if stages.development.version != *version {
-                    return Err(Refusal::DefinitionChanged(definition()));
-                }
-                self.write(at, &put(stages.document().published()))
-            }
-            Change::Store { store, values, date } => {
-                let mut next = self.clone();
-                let by = Source::released(at);
-                next.write_values([(store, values.as_slice())], *date, by)?;
-                *self = next;
-                Ok(())
-            }
+        let mut next = self.clone();
+        next.write(at, self.function_change(change)?.as_slice())?;
+        if let Change::Store { store, values, date } = change {
+            next.write_values([(store, values.as_slice())], *date, Source::released(at))?;
         }
+        *self = next;
+        Ok(())
     }
 
     /// Sets values, in stores that are created if necessary. After an error, the state is unusable.

@@ -19,21 +19,6 @@ use crate::state::table::Table;
 use crate::state::{Denial, State};
 
 impl State {
-    /// What the leader `node` logs before any other command, until the log has had an actor and a
-    /// [`Command::Owners`]. Earlier releases began without them.
-    pub fn end_of_old_modes(
-        &self,
-        random: impl FnOnce() -> u128,
-        node: &model::NodeName,
-    ) -> Option<crate::Envelope> {
-        (self.mesh.is_some() && !(self.has_batches && self.has_owners)).then(|| {
-            let name = RESERVED_NAMES[0].parse().expect("it is a name");
-            let actor = Actor { name, token: None, address: None, node: node.clone(), time: 0 };
-            let id = crate::CommandId::of_change(random());
-            crate::Envelope { id, actor: Some(actor), command: Command::Owners(Vec::new()) }
-        })
-    }
-
     /// The sites that own a resource; `None` if the mesh does, or if there is no such resource.
     pub fn owner(&self, key: &Key) -> Option<&Sites> {
         self.table.get(key).and(self.last_owner(key))
@@ -138,11 +123,11 @@ impl State {
 
     /// Begins to record owners, and names those of resources that a restore will create.
     pub(super) fn assign_owners(&mut self, assignments: &[Assignment]) {
-        if !self.has_owners {
+        if !self.modes.has_owners {
             let running = self.rollouts.running.iter();
             let starters = running.filter_map(|(id, it)| Some((*id, self.starter_of(it)?)));
             self.rollout_starters = starters.collect();
-            self.has_owners = true;
+            self.modes.has_owners = true;
         }
         for Assignment { owner, keys } in assignments {
             let writer = owner.clone().map(Writer::of);
@@ -162,12 +147,12 @@ impl State {
 
     /// The same for `apply`, which must agree with nodes that know no owners.
     pub(super) fn recorded_writer(&self, actor: Option<&Actor>) -> Option<Writer> {
-        self.has_owners.then(|| self.writer_of(actor))?
+        self.modes.has_owners.then(|| self.writer_of(actor))?
     }
 
     /// The site's token that started a rollout, if it was one.
     pub(super) fn starter_of(&self, running: &Running) -> Option<Writer> {
-        if self.has_owners {
+        if self.modes.has_owners {
             return self.rollout_starters.get(&running.rollout.id).cloned();
         }
         let name = &running.actor.as_ref()?.name;

@@ -133,7 +133,8 @@ impl State {
         let Some(first) = first.cloned() else {
             return Err(Refusal::Scopes { given: scopes.len() as u64, max: SCOPES_MAX as u64 });
         };
-        self.has_path_purges |= scopes.iter().any(|scope| matches!(scope, Scope::Path { .. }));
+        self.modes.has_path_purges |=
+            scopes.iter().any(|scope| matches!(scope, Scope::Path { .. }));
         let (secret, mut is_flushed) = (self.secret, false);
         self.change_epochs(distribution, |epochs| {
             let floor = epochs.floor(*effect);
@@ -179,7 +180,7 @@ impl State {
 
     /// Once sites own resources, the distribution with the most listed purges loses its oldest.
     fn oldest_to_unlist(&self) -> usize {
-        if !self.has_owners {
+        if !self.modes.has_owners {
             return 0;
         }
         let mut listed = BTreeMap::new();

@@ -157,7 +157,7 @@ impl State {
             };
             let is_changed = |it: &_| current.functions.get(it) != candidate.functions.get(it);
             let both = (&*current.distribution, &*candidate.distribution);
-            let lineage = Lineage::of_candidate(id, both, self.has_owners, is_changed);
+            let lineage = Lineage::of_candidate(id, both, self.modes.has_owners, is_changed);
             lineage.stamp(Arc::make_mut(&mut candidate.distribution));
             let (policies, others): (Vec<_>, Vec<_>) = named_by(&candidate.distribution)
                 .partition(|key| Kind::POLICIES.contains(&key.kind()));

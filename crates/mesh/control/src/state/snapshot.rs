@@ -120,7 +120,7 @@ sections! {
     "draining" 1 state.draining: BTreeMap<NodeName, LogPosition>,
     "functions" 1 state.functions: BTreeMap<DefinitionName, Stages>,
     "stores" 1 state.stores: BTreeMap<DefinitionName, Arc<Values>>,
-    "has_batches" 1 state.has_batches: bool,
+    "has_batches" 1 state.modes.has_batches: bool,
     "documents" 1 documents: Vec<AnyDocument>,
     "metadata" 1 state.table.metadata: BTreeMap<Key, Arc<Metadata>>,
     "history" 1 state.table.history: History,
@@ -129,11 +129,11 @@ sections! {
     "addresses" 1 state.addresses: BTreeMap<String, Arc<Entries>>,
     "invalidation_batches" 1 state.invalidation_batches: InvalidationBatches,
     "rollouts" 1 state.rollouts: Rollouts,
-    "has_owners" 1 state.has_owners: bool,
+    "has_owners" 1 state.modes.has_owners: bool,
     "owners" 1 state.table.owners: Owners,
     "rollout_starters" 1 state.rollout_starters: BTreeMap<RolloutId, Writer>,
     "stale_if_error" 1 state.stale_if_error: StaleIfError,
-    "has_path_purges" 1 state.has_path_purges: bool,
+    "has_path_purges" 1 state.modes.has_path_purges: bool,
     "dns_names" 1 state.dns_names: BTreeMap<Host, ManagedName>,
 }
 

@@ -135,7 +135,7 @@ fn nothing_happens_before_the_mesh_is_formed_and_it_is_formed_once() {
 #[test]
 fn a_command_sent_twice_is_applied_once_with_one_outcome() {
     let mut log = Log::formed();
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     let entry = Envelope::new(CommandId(99), purge("/a"));
     let entry = [(entry, Fingerprint::default())];
     let first = log.state.apply(at(10), &entry);
@@ -147,7 +147,7 @@ fn a_command_sent_twice_is_applied_once_with_one_outcome() {
 #[test]
 fn another_command_under_a_used_id_is_refused_and_not_taken_for_the_first() {
     let mut log = Log::formed();
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     let first = Envelope::new(CommandId(99), purge("/a"));
     log.state.apply(at(10), &[(first, Fingerprint::of(b"first"))]);
     let other = Envelope::new(CommandId(99), purge("/b"));
@@ -175,7 +175,7 @@ fn a_recovered_mesh_keeps_its_facts_and_no_copy_of_the_epoch_before() {
     for (name, instance) in [("b", 2), ("c", 3)] {
         log.say(Command::Join { member: member(name, instance), replaces: None }).unwrap();
     }
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     let at = LogPosition::new(1, 7);
     log.state.begin_epoch(at, &[Instance(1), Instance(3)]);
     assert_eq!(
@@ -218,7 +218,7 @@ fn remembered_outcomes_are_bounded() {
 #[test]
 fn commands_of_one_entry_share_its_position_and_each_hears_its_own_outcome() {
     let mut log = Log::formed();
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     let command =
         |id, scope| (Envelope::new(CommandId(id), purge(scope)), Fingerprint::of(scope.as_bytes()));
     let entry = [command(50, "/a"), command(51, "/b"), command(50, "/a"), command(50, "/c")];

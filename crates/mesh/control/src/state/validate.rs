@@ -1,7 +1,7 @@
 //! The checks of a write: documents, conditions, references, uniqueness and limits.
 //!
-//! A refusal is part of the replicated state, so all versions must find the same one first. That
-//! fixes the order of the checks, and their wording for released kinds.
+//! Every version must accept and refuse the same entries. The wording and the order of refusals only
+//! change the answer to a retry, so they are free as long as the last release knows the variant.
 
 use std::collections::BTreeSet;
 

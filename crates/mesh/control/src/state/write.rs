@@ -60,9 +60,9 @@ impl State {
             match change {
                 Change::Put { document, tags, record, .. } => {
                     let with = (tags.as_ref(), record.as_ref());
-                    next.table.put(document, with, by, self.has_batches);
+                    next.table.put(document, with, by, self.modes.has_batches);
                 }
-                Change::Delete { key, .. } => next.table.remove(key, by, self.has_batches),
+                Change::Delete { key, .. } => next.table.remove(key, by, self.modes.has_batches),
             }
         }
         next.drop_deleted_keys(changes, by);
@@ -135,7 +135,7 @@ impl State {
                     &KeyGroup { name: group.name.clone(), keys }.into(),
                     (None, None),
                     by,
-                    self.has_batches,
+                    self.modes.has_batches,
                 );
             }
         }

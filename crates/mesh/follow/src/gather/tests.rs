@@ -100,7 +100,7 @@ impl Edge {
         let others: Vec<String> = (0..others).map(|number| format!("site{number}")).collect();
         let sites = others.iter().map(String::as_str).chain(["shop"]).map(|name| {
             let site = Distribution::of_origin(name.parse().unwrap(), "http://origin").unwrap();
-            Command::PutDistribution(Distribution { aliases: vec![url(name, "/").host], ..site })
+            Command::put(Distribution { aliases: vec![url(name, "/").host], ..site })
         });
         let form = Command::Form { mesh: "lab".into(), founder, times, secret };
         let commands = (1..).zip([form].into_iter().chain(sites));

@@ -31,7 +31,7 @@ fn who_may_say_what_depends_on_the_roster_and_on_its_tiers() {
         node.replica.apply(LogPosition::new(0, index), &[Entry(vec![command]).encode()]).unwrap();
     }
     let join = |name| Command::Join { member: member(name, 9, "edge"), replaces: None };
-    let delete = || Command::DeleteDistribution("shop".parse().unwrap());
+    let delete = || Command::delete(&"shop".parse::<model::DistributionName>().unwrap());
     let leave = |name: &str, instance| Command::Leave {
         name: name.parse().unwrap(),
         instance: Instance(instance),
@@ -121,7 +121,7 @@ fn edge_needs_the_token_that_its_command_names() {
         let (name, node) = (name.parse().unwrap(), node.parse().unwrap());
         Some(Actor { name, token: token.map(TokenSecret::digest), address: None, node, time: 0 })
     };
-    let delete = || Command::DeleteDistribution("shop".parse().unwrap());
+    let delete = || Command::delete(&"shop".parse::<model::DistributionName>().unwrap());
     let drain = |name: &str| Command::Drain(name.parse().unwrap());
     let ops = || actor("ops", Some(secret), "edge");
     for (actor, command, shown, date, expect) in [
@@ -137,7 +137,7 @@ fn edge_needs_the_token_that_its_command_names() {
         (actor("token", None, "mid"), drain("edge"), None, 0, "other nodes"),
         (None, delete(), None, 0, "requires tokens"),
         (None, drain("mid"), None, 0, "requires tokens"),
-        (None, Command::Acme(Change::Stop), None, 0, "requires tokens"),
+        (None, Command::delete(model::resource::Key::acme()), None, 0, "requires tokens"),
         (None, Command::Commit { parts: 1 }, None, 0, "requires tokens"),
         (None, Command::Change(Vec::new()), None, 0, ""),
     ] {
@@ -164,7 +164,7 @@ fn node_without_a_lease_leaves_the_changes_of_an_edge_to_others() {
         vet(&node, &edge(), submission, 0).err()
     };
     assert_eq!(
-        send(Command::DeleteDistribution("shop".parse().unwrap())),
+        send(Command::delete(&"shop".parse::<model::DistributionName>().unwrap())),
         Some(Rejection::AskAnother)
     );
     assert_eq!(send(Command::Change(Vec::new())), None);

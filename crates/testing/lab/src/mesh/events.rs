@@ -24,7 +24,7 @@ impl Lab {
 
     /// Changes the purge settings of the lab's distribution.
     pub fn purging(&self, purging: Purging) {
-        self.log(Command::PutDistribution(distribution(purging)));
+        self.log(Command::put(distribution(purging)));
         self.catch_up_all();
     }
 
@@ -56,7 +56,7 @@ impl Lab {
         let mut compressing = distribution(Purging::default());
         compressing.default_cache_behavior.compress = true;
         compressing.default_cache_behavior.cache_policy = cache_policy;
-        self.log(Command::PutDistribution(compressing));
+        self.log(Command::put(compressing));
         self.catch_up_all();
     }
 

@@ -81,7 +81,7 @@ async fn crash_after_change(stage: &Arc<Stage>, dice: &mut Dice, leader: usize) 
     let alias = Host::parse(&format!("h{}.example", dice.roll())).expect("a host name");
     let id = stage.new_id();
     let site = Distribution { aliases: vec![alias], ..site };
-    operators::fence(stage, leader, id, Command::PutDistribution(site));
+    operators::fence(stage, leader, id, Command::put(site));
     let deadline = clock.now() + ROUND_MAX / 5;
     let lacks_it =
         || stage.process(node).is_some_and(|it| it.follow.replica.state().outcome(&id).is_none());

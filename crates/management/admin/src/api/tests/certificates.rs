@@ -43,17 +43,10 @@ async fn revoking_a_node_names_the_certificates_that_it_could_read() {
     for (certificate, origin) in
         [("shop", CertificateOrigin::Imported), ("auto", CertificateOrigin::Ordered)]
     {
-        backend.say(Command::PutCertificate {
-            name: certificate.parse().unwrap(),
-            certificate: Certificate {
-                origin,
-                hosts: vec![],
-                issued: 0,
-                expires: 9,
-                chain: vec![],
-            },
-            key: seal(vault),
-        });
+        let name = certificate.parse().unwrap();
+        let held = Certificate { origin, hosts: vec![], issued: 0, expires: 9, chain: vec![] };
+        let put = control::Change::put(model::NamedCertificate { name, certificate: held.into() });
+        backend.say(Command::Apply(vec![put.with_secret(Some(seal(vault)))].into()));
     }
     let caller = Caller::of(&backend);
     let all = (json!(["shop"]), json!(["auto"]));

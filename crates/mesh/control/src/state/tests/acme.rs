@@ -29,7 +29,7 @@ fn host(name: &str) -> Host {
 
 fn automatic(aliases: &[&str]) -> Command {
     let certificate = Some(CertificateChoice::Auto);
-    Command::PutDistribution(Distribution {
+    Command::put(Distribution {
         viewer_certificate: Some(ViewerCertificate { certificate, ..ViewerCertificate::default() }),
         ..distribution("shop", aliases)
     })
@@ -296,7 +296,7 @@ fn certificates_whose_keys_a_revoked_edge_could_read_are_ordered_again_and_then_
     assert_eq!(next::renewal_at(&log.state, &a), Some(0));
     assert_eq!(log.state.distrusted().count(), 1);
     assert_eq!(next::revocable(&log.state).count(), 0, "edges still serve it");
-    log.say(Command::DeleteCertificate("a.example".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"a.example".parse::<model::CertificateName>().unwrap())).unwrap();
     let revocable: Vec<_> = next::revocable(&log.state).map(|(digest, _)| *digest).collect();
     assert_eq!(revocable, [Digest::of(&[0x30; 10])]);
     log.change(Change::Revoked { certificate: revocable[0] }).unwrap();

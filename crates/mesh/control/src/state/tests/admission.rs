@@ -12,7 +12,7 @@ const THRESHOLD: usize = 10_000;
 fn with_sites(sites: &[&str]) -> Log {
     let mut log = Log::formed();
     for site in sites {
-        log.say(Command::PutDistribution(distribution(site, &[site]))).unwrap();
+        log.say(Command::put(distribution(site, &[site]))).unwrap();
     }
     log
 }

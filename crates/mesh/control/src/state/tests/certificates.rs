@@ -50,7 +50,7 @@ fn name_that_a_site_still_uses_is_not_chosen() {
     assert_eq!(log.state.name_outside_via(), None);
     let mut shop = distribution("shop", &["shop.example"]);
     shop.origins[0].via = ["node-1", "node-2"].map(|name| name.parse().unwrap()).into();
-    log.say(Command::PutDistribution(shop)).unwrap();
+    log.say(Command::put(shop)).unwrap();
     assert_eq!(log.state.name_outside_via().unwrap().as_str(), "node-3");
 }
 

@@ -27,7 +27,7 @@ fn record_is_outdated_by_another_document_only() {
     log.apply(vec![site("shop", "a.example").with_record(record("deploy", &[]))]).unwrap();
     log.apply(vec![site("shop", "a.example")]).unwrap();
     assert!(!log.state.record_of(&key).unwrap().is_outdated);
-    log.say(Command::PutDistribution(distribution("shop", &["b.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["b.example"]))).unwrap();
     assert!(log.state.record_of(&key).unwrap().is_outdated);
 }
 
@@ -75,7 +75,7 @@ fn purge_for_one_alias_covers_all_that_share_its_cache() {
             (Log::formed(), distribution("shop", &["shop.example", "b.example"]));
         shop.purging.unsafe_methods = model::UnsafeMethods::Ignore;
         shop.aliases_share_cache = shares;
-        log.say(Command::PutDistribution(shop)).unwrap();
+        log.say(Command::put(shop)).unwrap();
         log.say(purge("https://b.example/a")).unwrap();
         assert_eq!(log.is_old("/a", at(2)), shares);
     }

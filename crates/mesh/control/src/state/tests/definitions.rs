@@ -41,7 +41,7 @@ fn put(known: Definitions, definitions: Definitions, distributions: Vec<Distribu
 fn a_distribution_and_what_it_refers_to_are_written_together() {
     let mut log = Log::formed();
     for (command, expect) in [
-        (Command::PutDistribution(shop(&["players"])), "[[key_group]]"),
+        (Command::put(shop(&["players"])), "[[key_group]]"),
         (put(Definitions::default(), group("players", &["a"]), vec![]), "[[public_key]]"),
         (put(Definitions::default(), keys(&["a"]), vec![shop(&["players"])]), "[[key_group]]"),
     ] {
@@ -68,7 +68,7 @@ fn a_deleted_key_is_trusted_by_no_group() {
     let both =
         Definitions { public_keys: keys(&["a", "b"]).public_keys, ..group("g", &["a", "b"]) };
     log.say(put(Definitions::default(), both, vec![shop(&["g"])])).unwrap();
-    let delete = |name: &str| Command::DeleteDefinition(Definition::PublicKey(named(name)));
+    let delete = |name: &str| Command::delete(&Definition::PublicKey(named(name)));
     log.say(delete("a")).unwrap();
     let trusted = |log: &Log, key| log.state.trusted_key(&[named("g")], key).is_some();
     assert!(!trusted(&log, "a") && trusted(&log, "b"));
@@ -94,10 +94,10 @@ fn what_something_refers_to_stays() {
     assert!(refusal.to_string().contains("ECDSA only signs"), "{refusal}");
     let both = Definitions { public_keys: keys(&["a"]).public_keys, ..group("g", &["a"]) };
     log.say(put(Definitions::default(), both, vec![shop(&["g"])])).unwrap();
-    let delete = Command::DeleteDefinition(Definition::KeyGroup(named("g")));
+    let delete = Command::delete(&Definition::KeyGroup(named("g")));
     let refusal = log.say(delete.clone()).unwrap_err().to_string();
     assert_eq!(refusal, "the site shop uses the key group g: change that first");
-    log.say(Command::PutDistribution(shop(&[]))).unwrap();
+    log.say(Command::put(shop(&[]))).unwrap();
     log.say(delete).unwrap();
 }
 

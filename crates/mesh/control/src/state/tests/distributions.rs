@@ -8,7 +8,7 @@ fn the_most_specific_alias_answers() {
     for (name, alias) in
         [("exact", "a.b.example"), ("near", "*.b.example"), ("far", "*.example"), ("rest", "*")]
     {
-        log.say(Command::PutDistribution(distribution(name, &[alias]))).unwrap();
+        log.say(Command::put(distribution(name, &[alias]))).unwrap();
     }
     for (host, expect) in [
         ("a.b.example", "exact"),
@@ -26,12 +26,12 @@ fn the_most_specific_alias_answers() {
 #[test]
 fn an_alias_belongs_to_one_distribution_and_is_freed_with_it() {
     let mut log = Log::formed();
-    let put = |name, aliases: &[&str]| Command::PutDistribution(distribution(name, aliases));
+    let put = |name, aliases: &[&str]| Command::put(distribution(name, aliases));
     log.say(put("one", &["x"])).unwrap();
     assert!(matches!(log.say(put("two", &["x"])), Err(Refusal::AliasTaken { .. })));
     log.say(put("one", &["y"])).unwrap();
     log.say(put("two", &["x"])).unwrap();
-    log.say(Command::DeleteDistribution("two".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"two".parse::<model::DistributionName>().unwrap())).unwrap();
     log.say(put("one", &["x", "y"])).unwrap();
 }
 
@@ -72,18 +72,18 @@ fn a_writer_who_did_not_see_the_last_change_is_refused() {
     assert_eq!(log.say(replace(Vec::new(), version("b"))), late(), "it exists by now");
     log.say(replace(version("a"), version("b"))).unwrap();
     assert_eq!(log.say(replace(version("a"), version("c"))), late());
-    log.say(Command::DeleteDistribution("shop".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"shop".parse::<model::DistributionName>().unwrap())).unwrap();
     assert_eq!(log.say(replace(version("b"), version("c"))), late(), "it is gone");
 }
 
 #[test]
 fn a_distribution_that_is_created_again_never_serves_its_old_copies() {
     let mut log = Log::formed();
-    let put = Command::PutDistribution(distribution("shop", &["shop.example"]));
+    let put = Command::put(distribution("shop", &["shop.example"]));
     log.say(put.clone()).unwrap();
     let fetched = log.state.applied();
     assert!(!log.is_old("/a", fetched));
-    log.say(Command::DeleteDistribution("shop".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"shop".parse::<model::DistributionName>().unwrap())).unwrap();
     log.say(put.clone()).unwrap();
     assert!(log.is_old("/a", fetched));
     let fetched = log.state.applied();
@@ -97,14 +97,14 @@ fn minimum_shares_of_all_distributions_must_fit_together() {
     let put = |name: &str, percent| {
         let mut site = distribution(name, &[name]);
         site.cache_share.memory_min_percent = percent;
-        Command::PutDistribution(site)
+        Command::put(site)
     };
     log.say(put("one", 50)).unwrap();
     log.say(put("one", 60)).unwrap();
     let Err(Refusal::Misfit { key, .. }) = log.say(put("two", 21)) else { panic!("accepted") };
     assert_eq!(key, "cache_share.memory_min_percent");
     log.say(put("two", 20)).unwrap();
-    log.say(Command::DeleteDistribution("one".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"one".parse::<model::DistributionName>().unwrap())).unwrap();
     log.say(put("two", 80)).unwrap();
     log.say(put("two", 0)).unwrap();
     assert_eq!(log.state.cache_shares().iter().count(), 0);

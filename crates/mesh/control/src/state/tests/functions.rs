@@ -29,7 +29,7 @@ fn site() -> Command {
     let mut site = distribution("shop", &["shop.example"]);
     let functions = EdgeFunctions { viewer_request: Some(name("f")), viewer_response: None };
     site.default_cache_behavior.functions = Some(functions);
-    Command::PutDistribution(site)
+    Command::put(site)
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn edges_run_what_was_published_last() {
 #[test]
 fn what_is_in_use_cannot_be_deleted() {
     let mut log = Log::formed();
-    let delete = |definition| Command::DeleteDefinition(definition);
+    let delete = |definition| Command::delete(&definition);
     let [function, store] = [Definition::Function(name("f")), Definition::Store(name("s"))];
     assert!(log.say(put("", Some("s"))).is_err(), "there is no such store");
     log.say(set("a", Some("b"))).unwrap();
@@ -61,7 +61,7 @@ fn what_is_in_use_cannot_be_deleted() {
     log.say(publish(log.next - 1)).unwrap();
     log.say(site()).unwrap();
     assert!(log.say(delete(function.clone())).is_err() && log.say(delete(store.clone())).is_err());
-    log.say(Command::DeleteDistribution("shop".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"shop".parse::<model::DistributionName>().unwrap())).unwrap();
     log.say(delete(function.clone())).unwrap();
     log.say(delete(store)).unwrap();
     assert!(log.say(delete(function)).is_err(), "it is gone");

@@ -21,7 +21,7 @@ fn events(log: &Log) -> Vec<String> {
 #[test]
 fn versions_are_counted_through_a_deletion_and_only_the_last_are_kept() {
     let mut log = Log::formed();
-    log.say(Command::PutDistribution(distribution("shop", &["released.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["released.example"]))).unwrap();
     for _ in 0..2 {
         log.apply(vec![site("shop", "a.example")]).unwrap();
     }
@@ -65,7 +65,7 @@ fn many_purges_push_no_change_out_of_the_audit_trail() {
 fn command_without_an_actor_is_in_the_audit_trail_too() {
     let mut log = Log::formed();
     log.apply(vec![site("shop", "shop.example")]).unwrap();
-    log.say(Command::DeleteDistribution("shop".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"shop".parse::<model::DistributionName>().unwrap())).unwrap();
     let entry = log.state.audit(at(2))[0];
     assert_eq!((&entry.actor, entry.time, &*entry.events[0].action), (&None, 7, "delete"));
 }

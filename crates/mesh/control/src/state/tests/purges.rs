@@ -6,7 +6,7 @@ use super::*;
 fn a_purge_is_checked_before_it_counts() {
     let mut log = Log::formed();
     assert!(matches!(log.say(purge("/a")), Err(Refusal::NoSuchDistribution(_))));
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     let many = |count| {
         let scopes = vec![Scope::All; count];
         let distribution = "shop".parse().unwrap();
@@ -20,7 +20,7 @@ fn a_purge_is_checked_before_it_counts() {
 #[test]
 fn listed_invalidations_are_bounded_and_newest_first() {
     let mut log = Log::formed();
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     for _ in 0..INVALIDATIONS_LISTED_MAX + 3 {
         log.say(purge("/a")).unwrap();
     }
@@ -31,7 +31,7 @@ fn listed_invalidations_are_bounded_and_newest_first() {
 #[test]
 fn viewers_changes_do_not_displace_operators_purges() {
     let mut log = Log::formed();
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     log.say(purge("/a")).unwrap();
     let ours = log.state.invalidations().next().unwrap().id;
     let fetched = log.state.applied();
@@ -47,7 +47,7 @@ fn viewers_changes_do_not_displace_operators_purges() {
     assert_eq!(log.state.invalidations().count(), 1);
     assert!(log.state.outcome(&ours).is_some(), "the outcome of a purge is still known");
     assert_eq!(log.state.epochs_total(), OUTCOMES_MAX + 6);
-    log.say(Command::DeleteDistribution("shop".parse().unwrap())).unwrap();
+    log.say(Command::delete(&"shop".parse::<model::DistributionName>().unwrap())).unwrap();
     assert_eq!(log.state.epochs_total(), 0);
 }
 
@@ -55,7 +55,7 @@ fn viewers_changes_do_not_displace_operators_purges() {
 fn what_viewers_change_is_bounded_and_costs_no_other_distribution_a_copy() {
     let mut log = Log::formed();
     for name in ["shop", "blog"] {
-        log.say(Command::PutDistribution(distribution(name, &[name]))).unwrap();
+        log.say(Command::put(distribution(name, &[name]))).unwrap();
     }
     let fetched = log.state.applied();
     let change = |distribution: &str, from: u64| {

@@ -11,8 +11,8 @@ fn host(name: &str) -> Host {
 fn a_distribution_has_a_name_in_the_zone_which_others_may_take() {
     let mut log = Log::formed();
     let shop = distribution("shop", &["shop.example", "blog.cdn.example"]);
-    log.say(Command::PutDistribution(shop)).unwrap();
-    log.say(Command::PutDistribution(distribution("blog", &["*.example"]))).unwrap();
+    log.say(Command::put(shop)).unwrap();
+    log.say(Command::put(distribution("blog", &["*.example"]))).unwrap();
     let found = |log: &Log, name: &str| {
         log.state.distribution_for(&host(name)).map(|found| found.name.to_string())
     };
@@ -32,7 +32,7 @@ fn a_distribution_has_a_name_in_the_zone_which_others_may_take() {
 #[test]
 fn a_name_has_aliases_below_it_until_the_last_one_goes() {
     let mut log = Log::formed();
-    let put = |name, aliases: &[&str]| Command::PutDistribution(distribution(name, aliases));
+    let put = |name, aliases: &[&str]| Command::put(distribution(name, aliases));
     log.say(put("shop", &["img.eu.cdn.example", "*.users.cdn.example"])).unwrap();
     log.say(put("blog", &["a.b.eu.cdn.example"])).unwrap();
     let names = ["eu.cdn.example", "users.cdn.example", "img.eu.cdn.example", "u.cdn.example"];
@@ -50,7 +50,7 @@ fn its_certificate_is_ordered_like_those_of_aliases() {
     let mut shop = distribution("shop", &["shop.example"]);
     shop.viewer_certificate =
         Some(serde_json::from_value(serde_json::json!({ "certificate": "auto" })).unwrap());
-    log.say(Command::PutDistribution(shop)).unwrap();
+    log.say(Command::put(shop)).unwrap();
     log.say(Command::ServeZone(Zone { name: host("cdn.example"), ttl_seconds: 20 })).unwrap();
     let ordered = next::ordered_hosts(&log.state);
     assert_eq!(ordered, [host("shop.example"), host("shop.cdn.example")]);

@@ -11,7 +11,7 @@ fn a_region_is_remembered_as_long_as_an_origin_needs_it() {
         let mut one = distribution(name, &[&format!("{name}.example")]);
         one.origins[0].domain_name = format!("{name}.internal");
         one.origins[0].shield = shield;
-        Command::PutDistribution(one)
+        Command::put(one)
     };
     let place = |server: &str, region: &str| Command::PlaceShields {
         server: server.into(),

@@ -11,7 +11,7 @@ fn a_snapshot_names_its_sections_and_none_that_is_empty() {
         snapshot.windows(name.len()).any(|window| window == name.as_bytes())
     };
     assert!(names(&snapshot, "roster") && !names(&snapshot, "distributions"));
-    log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+    log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
     assert!(names(&codec::encode(&log.state), "distributions"));
 }
 

@@ -164,7 +164,7 @@ fn leader_refuses_what_a_token_may_not_do_and_the_log_a_revoked_token() {
     assert_eq!(admit(&log, purge("/a")), Admission::Accept(Vec::new()));
     for command in [
         Command::Apply(vec![site("shop", "shop.test")].into()),
-        Command::DeleteDistribution("shop".parse().unwrap()),
+        Command::delete(&"shop".parse::<model::DistributionName>().unwrap()),
         Command::Stage { batch: CommandId(1), part: Batch::default() },
     ] {
         assert!(matches!(admit(&log, command), Admission::Refuse(Refusal::Forbidden(_))));

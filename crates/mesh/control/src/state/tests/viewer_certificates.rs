@@ -31,7 +31,7 @@ fn import(name: &str, hosts: &[&str]) -> Command {
 
 fn relying(aliases: &[&str]) -> Command {
     let choice = Some(CertificateChoice::Imported);
-    Command::PutDistribution(Distribution {
+    Command::put(Distribution {
         viewer_certificate: Some(ViewerCertificate {
             certificate: choice,
             ..ViewerCertificate::default()
@@ -58,9 +58,9 @@ fn a_certificate_comes_and_goes_with_its_key() {
     let key = SecretName::of_certificate(&name("shop"));
     assert_eq!(log.state.certificate(&name("shop")).unwrap().since, log.state.applied());
     assert!(log.state.vault().secret(&key).is_some());
-    log.say(Command::DeleteCertificate(name("shop"))).unwrap();
+    log.say(Command::delete(&name("shop"))).unwrap();
     assert!(log.state.vault().secret(&key).is_none() && log.state.certificates().count() == 0);
-    let again = log.say(Command::DeleteCertificate(name("shop")));
+    let again = log.say(Command::delete(&name("shop")));
     assert_eq!(again, Err(Refusal::NoSuchCertificate(name("shop"))));
 }
 
@@ -86,7 +86,7 @@ fn an_alias_that_relies_on_imported_certificates_is_always_covered() {
 
     // Nor does it lose its certificate later.
     let before = log.state.vault().clone();
-    let gone = log.say(Command::DeleteCertificate(name("img")));
+    let gone = log.say(Command::delete(&name("img")));
     assert_eq!(gone, uncovered("*.img.shop.example", Some("shop")));
     let smaller = log.say(import("shop", &["*.shop.example"]));
     assert_eq!(smaller, uncovered("shop.example", Some("shop")));
@@ -100,7 +100,7 @@ fn an_ordered_certificate_does_not_replace_an_imported_one() {
     let ordered = put("shop.example", certificate(CertificateOrigin::Ordered, &["shop.example"]));
     let refused = Err(Refusal::CertificateImported(name("shop.example")));
     assert_eq!(log.say(ordered.clone()), refused);
-    log.say(Command::DeleteCertificate(name("shop.example"))).unwrap();
+    log.say(Command::delete(&name("shop.example"))).unwrap();
     log.say(ordered).unwrap();
     log.say(import("shop.example", &["shop.example"])).unwrap();
 }

@@ -19,7 +19,7 @@ impl Mesh {
     /// With one distribution for each of `aliases`.
     fn new(directory: &str, aliases: impl IntoIterator<Item = String>) -> Mesh {
         let mut log = log(&["shop.example"]);
-        log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
+        log.say(Command::put(distribution("shop", &["shop.example"]))).unwrap();
         log.say(authority(directory)).unwrap();
         let zone = Zone { name: host("cdn.example.com"), ttl_seconds: 20 };
         log.say(Command::ServeZone(zone)).unwrap();
@@ -33,7 +33,7 @@ impl Mesh {
     fn add(&mut self, name: &str, alias: &str) {
         let Command::PutDistribution(site) = automatic(&[alias]) else { unreachable!() };
         let name = name.parse().unwrap();
-        self.log.say(Command::PutDistribution(Distribution { name, ..site })).unwrap();
+        self.log.say(Command::put(Distribution { name, ..site })).unwrap();
     }
 
     fn take(&mut self, date: u64) -> Option<String> {

@@ -2,22 +2,19 @@
 //! read them, and write the same bytes as long as nothing new is used.
 //!
 //! The files in `golden` are never changed. A new format gets a new file: name it here, and run
-//! `UPDATE=1 tests/run -p control/golden`, which writes the files that are missing.
+//! `UPDATE=1 tests/run -p control stored::`, which writes the files that are missing.
 
-#[path = "golden/bad_input.rs"]
 mod bad_input;
-#[path = "golden/batches.rs"]
 mod batches;
-#[path = "golden/origins.rs"]
 mod origins;
 
 use std::fmt::Debug;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use control::acme::{Account, Challenge, Change, Claimant, Failure, Kind, Proof};
-use control::changes::Changed;
-use control::{
+use crate::acme::{Account, Challenge, Change, Claimant, Failure, Kind, Proof};
+use crate::changes::Changed;
+use crate::{
     Command, CommandId, Digest, Drawn, Envelope, Fingerprint, Invitation, NewVault, Site, State,
     Times, functions,
 };
@@ -51,7 +48,7 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(file: &str, expect
 #[track_caller]
 fn read<T: DeserializeOwned>(file: &str) -> T {
     let golden = fs::read(path_of(file)).unwrap_or_default();
-    assert!(!golden.is_empty(), "no {file}: run UPDATE=1 tests/run -p control/golden");
+    assert!(!golden.is_empty(), "no {file}: run UPDATE=1 tests/run -p control stored::");
     codec::decode(&golden, SNAPSHOT_BYTES_MAX).expect("what was written is read")
 }
 

@@ -1,9 +1,9 @@
 //! Batches, which protocol 4 added, and their owners, which protocol 5 did.
 
-use control::addresses::AddressChange::{Add, Remove};
-use control::owners::Assignment;
-use control::rollouts::{Step, Target};
-use control::{Actor, Batch, Change, Condition};
+use crate::addresses::AddressChange::{Add, Remove};
+use crate::owners::Assignment;
+use crate::rollouts::{Step, Target};
+use crate::{Actor, Batch, Change, Condition};
 use model::Prefix;
 use model::cloudfront::InvalidationBatch;
 use model::resource::{Document, Kind, Version};
@@ -90,7 +90,7 @@ fn tokens_parts_history_and_audit_trail_are_read_and_written_as_they_were() {
     let settings = document(Kind::MeshSettings, json!({ "require_tokens": true }));
     let access = vec![Change::put(document(Kind::Token, token)), Change::put(settings.clone())];
     let values = [("moved".parse().unwrap(), vec![("/a".into(), Some("/b".into()))])].into();
-    let part = Batch { values, restore: Some(control::Restore { account: None }), ..access.into() };
+    let part = Batch { values, restore: Some(crate::Restore { account: None }), ..access.into() };
     let stage =
         |id, batch| signed(id, Command::Stage { batch: CommandId(batch), part: part.clone() });
     let commands = vec![
@@ -221,7 +221,7 @@ fn dns_providers_and_their_records_are_read_and_written_as_they_were() {
         let record = json!([{ "type": "A", "value": value, "mode": mode, "ttl_seconds": 60 }]);
         serde_json::from_value(record).unwrap()
     };
-    let name = control::dns::ManagedName {
+    let name = crate::dns::ManagedName {
         version: model::LogPosition::ZERO,
         provider: "main".parse().unwrap(),
         own: records("192.0.2.1", "plain"),
@@ -233,7 +233,7 @@ fn dns_providers_and_their_records_are_read_and_written_as_they_were() {
     };
     let host = model::Host::parse("shop.example").unwrap();
     let change =
-        control::dns::Change { host, known: name.version, name: Some(name), is_by_operator: true };
+        crate::dns::Change { host, known: name.version, name: Some(name), is_by_operator: true };
     let commands =
         vec![envelope(971, documents.map(Change::put).into()), signed(972, Command::Dns(change))];
     check("dns-1", &commands);
@@ -354,7 +354,7 @@ fn owners_are_read_and_written_as_they_were() {
     };
     let set = Change::put(document(Kind::AddressSet, json!({ "name": "office" })));
     let owner = Some(std::sync::Arc::new(["other".parse().unwrap()].into()));
-    let restore = Some(control::Restore { account: None });
+    let restore = Some(crate::Restore { account: None });
     let stages = vec![Stage::Header];
     let tolerated = [].into();
     let plan = Plan { stages, stage_seconds: 60, requests_min: 100, tolerated, is_manual: true };
