@@ -120,6 +120,10 @@ pub trait Process: Send + Sync {
     fn date(&self) -> Duration;
     /// What each node says in gossip, and whether it is alive. This node's facts are current.
     fn facts(&self) -> BTreeMap<NodeName, (Facts, bool)>;
+    /// The members that share no protocol with this node, each with the remedy.
+    fn incompatible_nodes(&self) -> BTreeMap<NodeName, String> {
+        BTreeMap::new()
+    }
     /// Whether viewers should be sent here.
     fn readiness(&self) -> Readiness;
     /// The metrics as OpenMetrics text.

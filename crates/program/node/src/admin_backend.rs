@@ -197,6 +197,10 @@ impl manage::Process for Backend {
         facts
     }
 
+    fn incompatible_nodes(&self) -> BTreeMap<NodeName, String> {
+        self.directory.incompatible()
+    }
+
     fn readiness(&self) -> Readiness {
         readiness::of(self)
     }

@@ -17,6 +17,7 @@ impl Session {
         let applied = state.applied();
         let head = facts.values().map(|(facts, _)| facts.applied).max().unwrap_or_default();
         let head = head.max(applied).max(self.log.head());
+        let incompatible = self.process.incompatible_nodes();
         let nodes = peers.iter().filter_map(|peer| {
             let mut said = facts.get(&peer.name).map(|(said, _)| said.clone()).unwrap_or_default();
             if self.is_scoped() {
@@ -24,7 +25,9 @@ impl Session {
             }
             let member = state.member(&peer.name)?;
             let node = describe(member, peer.alive, &said, head.index(), state.lease());
-            Some(NodeStatus { draining: state.draining_since(&peer.name).is_some(), ..node })
+            let (draining, incompatible) =
+                (state.draining_since(&peer.name).is_some(), incompatible.get(&peer.name).cloned());
+            Some(NodeStatus { draining, incompatible, ..node })
         });
         let nodes: Vec<NodeStatus> = nodes.collect();
         let distances = regions::distances(&state, &peers, &facts);
@@ -93,6 +96,7 @@ fn describe(member: &Member, alive: bool, said: &Facts, head: u64, lease: Durati
         canary: said.canary,
         protocol: said.protocol,
         certificate_expires: said.certificate_expires,
+        incompatible: None,
         draining: false,
         log_fault: said.log_fault.map(|fault| fault.as_str().to_owned()),
     }

@@ -38,8 +38,7 @@ pub struct Status {
     pub lease_ms: u64,
     /// The canary's results on all nodes that seem alive.
     pub canary: Canary,
-    /// The newest protocol that all live nodes speak; null while one of them runs a program from
-    /// before protocol 3.
+    /// The newest protocol that all live nodes speak; null while that of one is not known.
     pub protocol: Option<u16>,
     /// How long resolvers may keep the addresses of edges, in seconds; null if no node answers DNS
     /// queries.
@@ -143,8 +142,11 @@ pub struct NodeStatus {
     pub fenced: bool,
     /// The canary's results on this node.
     pub canary: Canary,
-    /// The newest protocol that it speaks; null for programs from before protocol 3.
+    /// The newest protocol that it speaks; null until it is known.
     pub protocol: Option<u16>,
+    /// Why it cannot connect, and the remedy, if it shares no protocol with the node that was asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incompatible: Option<String>,
     /// When its certificate expires, in seconds since 1970.
     pub certificate_expires: Option<u64>,
     /// Whether no new viewers are sent to it.

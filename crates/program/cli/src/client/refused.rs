@@ -75,6 +75,11 @@ fn worded(admin: &Admin, problem: &Problem) -> String {
                 detail.replacen("distribution", "--site", 1)
             )
         }
+        ("not-found", _) if detail.ends_with("/openapi.json") => {
+            format!(
+                "{detail}. If the node at {url} runs an earlier release, use its own `shoal`, or upgrade it"
+            )
+        }
         ("no-such-distribution", _) => format!("{detail}; `shoal get sites` lists them"),
         ("unauthorized", None) => {
             format!("the node at {url} requires its admin token: add --admin-token-file FILE")

@@ -113,10 +113,28 @@ fn table(status: &Status) -> String {
     let quorum = status.quorum_warning.iter().flat_map(|warning| warning.split_inclusive(". "));
     let quorum: String = quorum.map(|sentence| format!("{}\n", sentence.trim_end())).collect();
     format!(
-        "{summary}{}\n{regions}{quorum}{canary}\n{expiry}{}\n",
+        "{summary}{}\n{}{regions}{quorum}{canary}\n{expiry}{}\n",
         node_table(nodes),
+        releases(nodes),
         paint(DIM, legend)
     )
+}
+
+/// Names the nodes of another release: those that are refused, and those that are still to be upgraded.
+fn releases(nodes: &[NodeStatus]) -> String {
+    let refused = nodes.iter().filter_map(|node| node.incompatible.as_ref());
+    let mut text = String::from_iter(refused.map(|why| format!("{}\n", paint(BAD, why))));
+    let live = || nodes.iter().filter(|node| node.alive);
+    let newest = live().filter_map(|node| node.protocol).max();
+    if let Some(oldest) =
+        live().filter_map(|node| node.protocol).min().filter(|it| Some(*it) < newest)
+    {
+        let names = live().filter(|node| node.protocol == Some(oldest)).map(|node| &*node.name);
+        let (names, release) =
+            (Vec::from_iter(names).join(", "), model::protocol::release_of(oldest));
+        text += &format!("still at protocol {oldest}, of release {release}: {names}\n");
+    }
+    text
 }
 
 /// Says which certificate expires first, if any node reports that.
@@ -267,6 +285,7 @@ mod tests {
             canary: Canary::default(),
             protocol: Some(3),
             certificate_expires: None,
+            incompatible: None,
             draining: false,
             log_fault: None,
         }

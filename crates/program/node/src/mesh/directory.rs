@@ -25,6 +25,8 @@ pub(crate) struct Directory {
     own_address: Mutex<Option<OwnAddress>>,
     /// The private addresses of peers behind a NAT.
     private: Mutex<BTreeMap<NodeName, SocketAddr>>,
+    /// The members that share no protocol with this node, and the remedy.
+    incompatible: Mutex<BTreeMap<NodeName, String>>,
     /// A member of a mesh that connected while this node had no log.
     mesh_found: SetOnce<SocketAddr>,
     /// A member of a mesh that this node's empty one yields to.
@@ -50,6 +52,7 @@ impl Directory {
             neighbours: OnceLock::new(),
             own_address: Mutex::default(),
             private: Mutex::default(),
+            incompatible: Mutex::default(),
             mesh_found: SetOnce::new(),
             better_mesh: SetOnce::new(),
         }
@@ -75,6 +78,11 @@ impl Directory {
         let mut all = lock(&self.private).clone();
         all.retain(|name, _| state.member(name).is_some());
         all
+    }
+
+    /// The members that share no protocol with this node, and the remedy.
+    pub(crate) fn incompatible(&self) -> BTreeMap<NodeName, String> {
+        lock(&self.incompatible).clone()
     }
 
     /// Waits until a member of a mesh connects while this node has no log; returns its address.
@@ -171,7 +179,14 @@ impl transport::Directory for Directory {
         }
     }
 
+    fn note_incompatible(&self, name: &NodeName, remedy: &str) {
+        if self.replica.state().member(name).is_some() {
+            lock(&self.incompatible).insert(name.clone(), remedy.to_owned());
+        }
+    }
+
     fn note(&self, peer: &PeerIdentity, from: SocketAddr) {
+        lock(&self.incompatible).remove(&peer.name);
         let mut heard = self.heard();
         if heard.len() < MEMBERS_MAX || heard.contains_key(&peer.name) {
             let seen = Heard { address: from, issued: peer.issued() };

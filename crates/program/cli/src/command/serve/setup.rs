@@ -14,6 +14,7 @@ use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
+use node::certify::other_name;
 use node::config::Config;
 use node::host::Machine;
 use node::region_search::RegionSearch;
