@@ -8,6 +8,7 @@ mod layers;
 mod libraries;
 mod links;
 mod manifests;
+mod protocols;
 mod report;
 mod sizes;
 mod tree;

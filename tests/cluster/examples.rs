@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
 use rcgen::KeyPair;
@@ -42,9 +42,13 @@ const MEMORY_MIB_MAX: i64 = 256;
 
 #[tokio::test]
 async fn every_toml_block_of_the_manual_is_valid() -> Result<()> {
+    check_all(markdown::pages()?).await
+}
+
+pub(crate) async fn check_all(pages: Vec<PathBuf>) -> Result<()> {
     let directory = stand_ins()?;
     let (mut checked, mut failures) = (0, Vec::new());
-    for page in markdown::pages()? {
+    for page in pages {
         for block in markdown::blocks(page)?.iter().filter(|block| block.language == "toml") {
             checked += 1;
             if let Err(error) = check(&block.text, directory.path()).await {

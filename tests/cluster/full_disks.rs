@@ -40,11 +40,8 @@ async fn full_disk_takes_new_content_and_keeps_it_during_a_crawl() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_follow_the_size_of_caches_unless_capacity_is_set_or_a_member_is_older() -> Result<()>
-{
-    for (flag, percent) in
-        [("--protocol=6", 1..12), ("--capacity=100", 35..65), ("--protocol=5", 35..65)]
-    {
+async fn keys_follow_the_size_of_caches_unless_capacity_is_set() -> Result<()> {
+    for (flag, percent) in [("--protocol=7", 1..12), ("--capacity=100", 35..65)] {
         let specs = long_timeouts([node("a").with("--disk-gib=1"), node("b").with(flag)]);
         let stage = Stage::serving(&specs, 1).await?;
         ensure!(origin_requests(&stage, "page", 300, 1_000).await? == 300);

@@ -23,7 +23,12 @@ impl Block {
 
 /// `README.md` and all pages below `docs`, relative to the repository's root.
 pub(crate) fn pages() -> Result<Vec<PathBuf>> {
-    let (mut pages, mut directories) = (vec!["README.md".into()], vec![PathBuf::from("docs")]);
+    pages_in(Path::new(""))
+}
+
+/// The same of the manual in `top`.
+pub(crate) fn pages_in(top: &Path) -> Result<Vec<PathBuf>> {
+    let (mut pages, mut directories) = (vec![top.join("README.md")], vec![top.join("docs")]);
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(root().join(&directory))? {
             let entry = entry?;
@@ -60,6 +65,6 @@ pub(crate) fn blocks(page: impl AsRef<Path>) -> Result<Vec<Block>> {
     Ok(blocks)
 }
 
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }

@@ -1,4 +1,4 @@
-//! Earlier releases keep working: their data directories open, and their interface is still there.
+//! Earlier releases keep working: their data directories open.
 //! This one reports its version and commit.
 //!
 //! Each test is the function of its name in a script in `tests/releases`. `check.py` shares its
@@ -25,7 +25,6 @@ mod upgrade;
 
 checks! {
     "check.py":
-    nothing_has_disappeared,
     format_1_node_is_migrated_once,
     interrupted_migration_continues,
     format_1_mesh_keeps_what_one_voter_missed,

@@ -6,6 +6,7 @@
 use anyhow::{Context, Result, ensure};
 use http::Method;
 use local::client::{self, Answer, Call};
+use model::protocol::{NEWEST, OLDEST};
 use model::test_switches::UNKNOWN_KEY;
 use model::{Level, NodeName};
 use rustix::process::Signal;
@@ -14,17 +15,14 @@ use serde_json::{Value, json};
 use crate::cluster::stage::{DEADLINE, Stage, cast, command, eventually, five, get, name};
 use crate::cluster::viewers::Viewers;
 
-const PINNED: &str = "[mesh]\nprotocol = 2\n";
+const PINNED: &str = "[mesh]\nprotocol = 7\n";
 const VISITS: u64 = 30;
 
-/// The newest protocol of this build.
-const NEWEST: u16 = 8;
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_mesh_goes_from_protocol_2_to_3_node_by_node_and_no_viewer_notices() -> Result<()> {
+async fn a_mesh_goes_to_the_next_protocol_node_by_node_and_no_viewer_notices() -> Result<()> {
     let mut stage = Stage::set_with(&five(), 3, PINNED).await?;
     stage.publish().await?;
-    is_spoken(&stage, &[], 2).await?;
+    is_spoken(&stage, &[], OLDEST).await?;
     // From here on whoever starts speaks whatever it can.
     std::fs::write(stage.directory().join("node.toml"), "")?;
     let leader = stage.leader().await?;
@@ -35,7 +33,7 @@ async fn a_mesh_goes_from_protocol_2_to_3_node_by_node_and_no_viewer_notices() -
     for node in edges.into_iter().chain(voters).chain([leader.clone()]) {
         upgrade(&mut stage, &node).await.with_context(|| format!("{node} is upgraded"))?;
         upgraded.push(node.clone());
-        let all = if upgraded.len() == five().len() { NEWEST } else { 2 };
+        let all = if upgraded.len() == five().len() { NEWEST } else { OLDEST };
         is_spoken(&stage, &upgraded, all).await?;
         let version = stage.origin.change();
         let key = format!("after {node}");
@@ -64,7 +62,7 @@ async fn upgrade(stage: &mut Stage, node: &NodeName) -> Result<()> {
     Ok(())
 }
 
-/// `upgraded` speak [`NEWEST`], the others 2, and every node knows what all of them speak.
+/// `upgraded` speak [`NEWEST`], the others [`OLDEST`], and every node knows what all of them speak.
 async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<()> {
     for node in stage.running() {
         eventually("what everybody speaks is known", async || {
@@ -72,8 +70,11 @@ async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<
             let spoken = status.protocol;
             ensure!(spoken == Some(by_all), "{spoken:?} is spoken by all");
             for listed in &status.nodes {
-                let newest =
-                    if upgraded.iter().any(|one| one.as_str() == listed.name) { NEWEST } else { 2 };
+                let newest = if upgraded.iter().any(|one| one.as_str() == listed.name) {
+                    NEWEST
+                } else {
+                    OLDEST
+                };
                 ensure!(listed.protocol == Some(newest), "{} {:?}", listed.name, listed.protocol);
             }
             Ok(())

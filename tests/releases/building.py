@@ -124,7 +124,7 @@ def missing_source_of_the_last_release_names_the_next_step(directory):
 
 
 def last_release_is_the_last_that_is_listed_and_recorded(_directory):
-    page = (ROOT / "docs/internals/compatibility.md").read_text()
+    page = (ROOT / "docs/operating/upgrading.md").read_text()
     release, listed = re.findall(r"^\| (\d+\.\d+) \| `(\w+)` \|", page, re.MULTILINE)[-1]
     assert COMMIT.startswith(listed), f"set COMMIT in {SCRIPT} to that of {release}, {listed}"
     assert (ROOT / "tests/releases" / release / "data.tar.gz").exists(), f"record {release}"

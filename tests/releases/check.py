@@ -16,7 +16,6 @@ from email.utils import parsedate_to_datetime
 
 import cloudfront
 import history
-import interface
 import mixed
 import protocol_5
 import protocol_6
@@ -305,13 +304,6 @@ def assert_mesh_continues(mesh, recorded):
 
 def files(directory):
     return sorted(path.name for path in directory.iterdir() if path.name.startswith("raft"))
-
-
-def nothing_has_disappeared(program):
-    today = interface.of(program)
-    for recorded in sorted(HERE.glob("*/interface.txt")):
-        gone = sorted(set(recorded.read_text().splitlines()) - today)
-        assert not gone, f"{recorded.parent.name} had:\n" + "\n".join(gone)
 
 
 def format_1_node_is_migrated_once(program):

@@ -145,7 +145,7 @@ def schema_keys(schemas: Any, schema: Any, at: str, within: tuple[str, ...]) -> 
 
 def metrics(node: Node) -> Iterator[str]:
     """Metrics with their types, and the names of their labels."""
-    # A request reaches the series of its site a moment after its end. Before 0.5 there are none.
+    # A request reaches the series of its site a moment after its end.
     for _ in range(100):
         page = request(node.admin, "/metrics").body.decode()
         if "shoal_site_requests_total{" in page:

@@ -16,6 +16,8 @@ VIDEO = "/large/video.mp4"
 PHOTO = "/images/photo.png"
 IMAGE = f"{PHOTO}?w=32"
 CROPPED = f"{IMAGE}&crop=faces"
+# The keys of sites that the last release does not know.
+NEW_KEYS = ["share_if_public", "redirect_target"]
 PRESETS = ["wordpress", "nextjs", "spa", "video"]
 
 
@@ -113,11 +115,12 @@ def presets_apply_beside_an_old_node_and_new_keys_do_not(new: str, old: str) -> 
                 node.apply(site.replace("origins =", f'preset = "{preset}"\norigins ='))
         following = site.replace("http_port", 'follow_redirects = ["a.invalid"], http_port')
         rule = "[[distribution.origin_responses]]\nredirect_target = true\ndefault_ttl_seconds = 9"
-        for key, text in {
+        sites = {
             "share_if_public": site.replace("{ max_ttl", "{ share_if_public = true, max_ttl"),
             "redirect_target": following + rule,
-        }.items():
-            (mesh.directory / "new.toml").write_text(text)
+        }
+        for key in NEW_KEYS:
+            (mesh.directory / "new.toml").write_text(sites[key])
             refused = mesh.run("apply", "new.toml", f"--admin=http://{mesh.nodes[1].admin}")
             assert f"protocol 8 for the key {key}" in refused.stderr, refused.stderr
 

@@ -1,4 +1,4 @@
-"""Records the data directories and the interface of a release: record.py RELEASE PROGRAM."""
+"""Records the data directories of a release: record.py RELEASE PROGRAM."""
 
 import base64
 import hashlib
@@ -11,7 +11,6 @@ from typing import Any
 
 import cloudfront
 import history
-import interface
 import protocol_5
 import protocol_6
 import protocol_7
@@ -439,8 +438,6 @@ def main(release: str, program: str) -> None:
             check=True,
         )
     (HERE / release / "state.json").write_text(json.dumps(seen, indent=1) + "\n")
-    listed = sorted(interface.of(program))
-    (HERE / release / "interface.txt").write_text("".join(f"{line}\n" for line in listed))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::{python, run};
 use crate::cluster::stage::turn_alone;
+use crate::cluster::{examples, markdown};
 
 /// The exit code of `last_release.py` in a shallow clone or a source tarball.
 const NO_SOURCE_EXIT_CODE: i32 = 3;
@@ -25,6 +26,26 @@ checks! {
 checks! {
     "rolling.py":
     upgrade_and_downgrade_under_load_lose_nothing,
+}
+
+checks! {
+    "boundary.py":
+    documented_name_vanishes_only_with_an_upgrade_step,
+    every_new_setting_of_a_site_is_refused_beside_the_last_release,
+    commands_of_each_release_work_with_a_node_of_the_other,
+    new_node_replays_an_old_log_from_a_leader_of_the_last_release,
+    node_of_an_older_protocol_is_refused_with_the_remedy,
+}
+
+#[tokio::test]
+async fn every_toml_block_of_the_last_manual_is_valid() -> Result<()> {
+    let Some(old) = last_release().await? else { return Ok(()) };
+    let commit = old.rsplit('/').nth(1).context("the program lies below its commit")?;
+    let manual = tempfile::tempdir()?;
+    let mut export = tokio::process::Command::new("sh");
+    export.args(["-c", "git archive \"$0\" README.md docs | tar -x -C \"$1\"", commit]);
+    run(export.arg(manual.path()).current_dir(markdown::root())).await?;
+    examples::check_all(markdown::pages_in(manual.path())?).await
 }
 
 async fn check(script: &str, name: &str) -> Result<()> {

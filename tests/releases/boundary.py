@@ -1,0 +1,110 @@
+"""What holds between today's program and the last release, and what is refused beyond it.
+
+boundary.py PROGRAM TEST OLD_PROGRAM runs one test.
+"""
+
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import interface
+from check import assert_contains, unpack
+from kit import Mesh, eventually
+from last_release import COMMIT, ROOT, git
+from mixed import NEW_KEYS
+from record import observe
+
+REFUSAL = "needs 7 or later: upgrade old to 0.6, or remove its `mesh.protocol`"
+
+
+def at_last_release(path):
+    return subprocess.check_output(git("show", f"{COMMIT}:{path}"), text=True)
+
+
+def documented_name_vanishes_only_with_an_upgrade_step(new, old):
+    listed = subprocess.check_output(git("ls-tree", "-r", "--name-only", COMMIT), text=True)
+    pages = re.findall(r"^(?:README|docs/(?!internals/).*)\.md$", listed, re.MULTILINE)
+    manual = "".join(map(at_last_release, pages))
+    changes = (ROOT / "CHANGELOG.md").read_text().split("\n## ")[1]
+    steps = "".join(entry for entry in changes.split("\n- ") if "*Upgrade:*" in entry)
+    before = interface.of(old)
+    assert len(before) > 1000 and "shoal purge" in manual
+    names = {line: re.findall(r"[\w-]+", line)[-1] for line in before - interface.of(new)}
+    gone = sorted(line for line, name in names.items() if name in manual and name not in steps)
+    assert not gone, "these are gone without an upgrade step:\n" + "\n".join(gone)
+
+
+def leaves(value, at=""):
+    """What a schema allows, one line each."""
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            if key not in ("description", "default"):
+                yield from leaves(inner, f"{at}/{key}")
+    elif isinstance(value, list):
+        for inner in value:
+            yield from leaves(inner, at)
+    else:
+        yield f"{at} = {value}"
+
+
+def every_new_setting_of_a_site_is_refused_beside_the_last_release(_new, _old):
+    path = "cluster/site.schema.json"
+    added = set(leaves(json.loads((ROOT / path).read_text())))
+    added -= set(leaves(json.loads(at_last_release(path))))
+    unlisted = sorted(line for line in added if not any(f"/{key}/" in line for key in NEW_KEYS))
+    assert not unlisted, "add these to `model::protocol::new_key`:\n" + "\n".join(unlisted)
+
+
+def commands_of_each_release_work_with_a_node_of_the_other(new, old):
+    for command_line, program in ((new, old), (old, new)):
+        with Mesh(command_line) as mesh:
+            node = mesh.add("node", "--bootstrap").start(program).leased()
+            node.apply(mesh.origin.distribution())
+            node.get("/page")
+            for command in interface.COMMANDS:
+                if not command.startswith(("ca ", "man ", "diff ", "rollback ")):
+                    node.shoal(*command.split())
+
+
+def new_node_replays_an_old_log_from_a_leader_of_the_last_release(new, old):
+    for release in ("0.1", "0.2"):
+        with Mesh(new) as mesh:
+            unpack(mesh, release)
+            leader = mesh.add("lone", "--disk-gib=1").start(old).leased()
+            node = mesh.add("new", f"--seed={leader.peers}", tiers="edge").start().leased()
+            expected = observe(leader, release)
+            assert expected["invalidations"] and expected["distributions"], expected
+            assert_contains(observe(node, release), expected)
+
+
+def node_of_an_older_protocol_is_refused_with_the_remedy(new, old):
+    with Mesh(new) as mesh:
+        first = mesh.add("first", "--bootstrap").start(old).leased()
+        flags = [f"--seed={first.peers}", "--protocol=6"]
+        pinned = mesh.add("old", *flags, tiers="edge").start(old).leased()
+        eventually("its protocol is known", lambda: first.api("/v1/status")["protocol"] == 6)
+        checked = mesh.run(*first.arguments(), "--check")
+        assert checked.returncode == 1 and REFUSAL in checked.stderr, checked
+
+        joining = mesh.add("new", f"--seed={pinned.peers}", tiers="edge")
+        ended = mesh.run(*joining.arguments())
+        assert ended.returncode == 1 and REFUSAL in ended.stderr, ended
+
+        first.stop()
+        first.start().leased()
+        eventually("the status names it", lambda: REFUSAL in first.shoal("status"))
+        eventually("it logs the remedy too", lambda: "mesh.protocol" in pinned.log())
+        pinned.stop()
+        pinned.flags.pop()
+        pinned.start(old).leased()
+        eventually("it is a member again", lambda: REFUSAL not in first.shoal("status"))
+        assert "of release 0.6: old" in eventually(
+            "it is named", lambda: first.sees_all_alive() and first.shoal("status")
+        )
+
+
+if __name__ == "__main__":
+    program, test, last = sys.argv[1:]
+    globals()[test](str(Path(program).resolve()), str(Path(last).resolve()))
