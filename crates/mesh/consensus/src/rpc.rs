@@ -25,7 +25,7 @@ pub(crate) enum Message {
     Snapshot(Part),
     /// The leader with this vote has seen the receiver lose entries that it had acknowledged.
     RolledBack(Vote),
-    /// Asks whether the receiver would grant this vote. Since protocol 6, like the next two.
+    /// Asks whether the receiver would grant this vote.
     PreVote(Vote, Option<LogId>),
     /// The leader names its successor.
     TransferLeader(TransferLeaderRequest<TypeConfig>),

@@ -23,7 +23,7 @@ query!("access-keys.keep", KeepSecrets => bool, Limits {
     timeout: Duration::from_secs(5),
 });
 
-/// The same for tokens with an existing access key. New in protocol 5.
+/// The same for tokens with an existing access key.
 #[derive(Serialize, Deserialize)]
 pub struct KeepRegisteredKeys(pub Vec<SigningSecret>);
 

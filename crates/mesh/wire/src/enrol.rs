@@ -119,7 +119,7 @@ pub enum Certify {
     Authority,
     /// Whether the other node has the authority's key.
     Presence,
-    /// For a new machine that has chosen its region: a certificate. Since protocol 6.
+    /// For a new machine that has chosen its region: a certificate.
     EnrolIn(Enrolment, Region),
 }
 

@@ -63,20 +63,20 @@ pub enum Failure {
     Overtaken,
     /// The viewer's address already uses its share of connections to the origin.
     Crowded,
-    /// The head of the origin's response is beyond the limits. Since protocol 4.
+    /// The head of the origin's response is beyond the limits.
     LargeHead,
     /// The origin answered a fetch that the request had joined with a 5xx that is not for this
-    /// request. Since protocol 4.
+    /// request.
     ServerError,
-    /// The budget of the origin is used up. Since protocol 4.
+    /// The budget of the origin is used up.
     OverBudget,
-    /// The node has no copy, and was not to fetch one, or has not computed it yet. Since protocol 6.
+    /// The node has no copy, and was not to fetch one, or has not computed it yet.
     NotCached,
-    /// The origin was asked for another question with the same `hedge_id`. Since protocol 6.
+    /// The origin was asked for another question with the same `hedge_id`.
     Duplicate,
-    /// The viewer is to get the original of the image. Since protocol 6.
+    /// The viewer is to get the original of the image.
     Image(ImageFailure),
-    /// The target of a redirect has refused a slice, or its redirects do not end. Since protocol 7.
+    /// The target of a redirect has refused a slice, or its redirects do not end.
     Redirect,
 }
 

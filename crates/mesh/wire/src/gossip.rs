@@ -158,9 +158,9 @@ pub struct Facts {
     pub applied: LogPosition,
     /// Whether it votes in the Raft group.
     pub votes: bool,
-    /// Whether it has `raft.distance = "lan"`; published since protocol 6.
+    /// Whether it has `raft.distance = "lan"`.
     pub has_lan_timings: bool,
-    /// Bytes that it can cache, unless its `capacity` is set; published since protocol 6.
+    /// Bytes that it can cache, unless its `capacity` is set.
     pub cache_bytes: Option<u64>,
     /// The term in which it leads, if it does.
     pub leads: Option<u64>,
@@ -172,7 +172,7 @@ pub struct Facts {
     pub https_port: Option<u16>,
     /// The address for operators.
     pub admin: Option<SocketAddr>,
-    /// The address of its machine, if it advertises one that a peer has seen; since protocol 7.
+    /// The address of its machine, if it advertises one that a peer has seen.
     pub private: Option<SocketAddr>,
     /// Its RTTs to some of its peers.
     pub rtts: Vec<PeerRtt>,
@@ -182,7 +182,7 @@ pub struct Facts {
     pub lease: Option<Duration>,
     /// The result of checking hits again.
     pub canary: Canary,
-    /// The newest protocol that it supports; programs before protocol 3 do not publish it.
+    /// The newest protocol that it supports, once it has started.
     pub protocol: Option<u16>,
     /// When its certificate expires, in seconds since 1970.
     pub certificate_expires: Option<u64>,

@@ -49,7 +49,7 @@ pub enum Lane {
     Control,
     /// Bodies.
     Bulk,
-    /// Relayed requests, since protocol 7. It outlasts a silence, since a write cannot be repeated.
+    /// Relayed requests. It outlasts a silence, since a write cannot be repeated.
     Relay,
 }
 
@@ -93,17 +93,17 @@ pub enum Kind {
     Certify,
     /// One question for the keys of session tickets.
     Tickets,
-    /// Any [`Query`](crate::query::Query), since protocol 4.
+    /// Any [`Query`](crate::query::Query).
     Query,
-    /// A connection to an origin for another node, since protocol 5.
+    /// A connection to an origin for another node.
     Dial,
-    /// One request about an entry of a cache, since protocol 6.
+    /// One request about an entry of a cache.
     Transfer,
-    /// One [`Observe`](crate::observation::Observe), since protocol 7.
+    /// One [`Observe`](crate::observation::Observe).
     Observe,
-    /// One [request for an origin](crate::relay), since protocol 7.
+    /// One [request for an origin](crate::relay).
     Relay,
-    /// A [`Kind::Dial`] at a node that the sender does not reach, since protocol 7.
+    /// A [`Kind::Dial`] at a node that the sender does not reach.
     Detour,
 }
 

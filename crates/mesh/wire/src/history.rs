@@ -1,5 +1,4 @@
-//! Queries about the traffic history and the request log that each node keeps on disk. New in
-//! protocol 6.
+//! Queries about the traffic history and the request log that each node keeps on disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

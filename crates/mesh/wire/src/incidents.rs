@@ -1,4 +1,4 @@
-//! Queries about problems and their notifications. New in protocol 6.
+//! Queries about problems and their notifications.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +18,7 @@ const LIMITS: Limits = Limits {
 pub struct GetNodeReport;
 query!("incidents.report", GetNodeReport => NodeReport, LIMITS.with_timeout(Duration::from_millis(900)));
 
-/// The problems that the node has last found, for the metrics of others. New in protocol 7.
+/// The problems that the node has last found, for the metrics of others.
 #[derive(Serialize, Deserialize)]
 pub struct GetProblems;
 query!("incidents.problems", GetProblems => ProblemIds, LIMITS);
@@ -41,7 +41,7 @@ query!("incidents.deliver", Deliver => Result<(), DeliveryError>, LIMITS.with_ti
 pub struct NodeReport {
     /// Sentences, by the ids of their problems.
     pub problems: BTreeMap<String, String>,
-    /// The certificates in its files that expire soon; before protocol 7, all of them.
+    /// The certificates in its files that expire soon.
     pub expiries: Vec<Expiry>,
     /// The tokens with an expiry that it has accepted since its start.
     pub used_tokens: BTreeSet<String>,

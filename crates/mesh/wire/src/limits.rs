@@ -21,7 +21,7 @@ pub enum LimitMessage {
     Refused(Due, Vec<Refused>),
     /// To the owner of a distribution's budget, for one request to its origin.
     Budget(DistributionName, Claim),
-    /// To the owner of a viewer's address, about a comparison under it. Since protocol 6.
+    /// To the owner of a viewer's address, about a comparison under it.
     Comparison(DistributionName, Party, ComparisonStep),
 }
 query!("limits", LimitMessage => Option<Grant>, LIMITS);

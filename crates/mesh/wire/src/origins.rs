@@ -95,7 +95,7 @@ impl OriginAddress {
 }
 
 /// A node's load on an origin, for the node that divides the adaptive limit. The response is its
-/// share, if the origin has a limit; or none at all, if no other node reports. Since protocol 7.
+/// share, if the origin has a limit; or none at all, if no other node reports.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReportLoad {
     /// The sender.
@@ -134,7 +134,7 @@ query!("origin.probe", ProbeOrigin => bool, LIMITS);
 pub struct GetOriginRtt(pub Endpoint);
 query!("origin.rtt", GetOriginRtt => Option<Duration>, LIMITS);
 
-/// The sites for which the node has a folder or socket. Since protocol 7.
+/// The sites for which the node has a folder or socket.
 #[derive(Serialize, Deserialize)]
 pub struct GetLocalOrigins;
 query!("origin.local", GetLocalOrigins => Vec<String>, LIMITS.with_timeout(Duration::from_secs(1)));
@@ -246,7 +246,6 @@ mod tests {
             ..Seen::default()
         };
         let report = codec::encode(&vec![seen; ORIGINS_WATCHED_MAX + 1]);
-        // Before protocol 4, the index of a variant precedes it.
-        assert!(size_of::<u32>() + report.len() <= LIMITS.response_bytes);
+        assert!(report.len() <= LIMITS.response_bytes);
     }
 }

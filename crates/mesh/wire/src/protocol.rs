@@ -159,8 +159,8 @@ mod tests {
         assert_eq!(Protocols::up_to(oldest), Some(range(oldest, oldest)));
         assert_eq!(Protocols::up_to(oldest - 1), None);
         assert_eq!(Protocols::up_to(newest + 1), None);
-        assert_eq!(range(2, 2).to_string(), "protocol 2");
-        assert_eq!(range(2, 3).to_string(), "protocols 2 to 3");
+        assert_eq!(range(7, 7).to_string(), "protocol 7");
+        assert_eq!(range(7, 8).to_string(), "protocols 7 to 8");
     }
 
     #[test]

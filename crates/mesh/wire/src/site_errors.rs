@@ -1,4 +1,4 @@
-//! The recent errors of each site, from which its health is judged. New in protocol 7.
+//! The recent errors of each site, from which its health is judged.
 
 use std::collections::VecDeque;
 use std::time::Duration;

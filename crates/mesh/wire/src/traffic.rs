@@ -39,7 +39,7 @@ pub struct GetHealth {
 }
 query!("traffic.health", GetHealth => Health, LIMITS);
 
-/// The issuers of JWTs whose keys an edge has lately failed to fetch. New in protocol 5.
+/// The issuers of JWTs whose keys an edge has lately failed to fetch.
 #[derive(Serialize, Deserialize)]
 pub struct GetKeyErrors;
 query!("traffic.key-errors", GetKeyErrors => Vec<KeyError>, LIMITS);
@@ -198,5 +198,5 @@ pub struct Ended {
 /// In [`Ended::detail`], it stands before the names of the rules that matched, which commas
 /// separate.
 pub const RULES_MARK: &str = " rules=";
-/// Likewise before the request id, which comes before the rules. Since protocol 6.
+/// Likewise before the request id, which comes before the rules.
 pub const ID_MARK: &str = " id=";

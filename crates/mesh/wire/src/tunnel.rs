@@ -69,7 +69,7 @@ pub struct ConnectorHello {
     pub id: u64,
 }
 
-/// What a connector repeats in datagrams. Those of 0.4 send none, and nodes of 0.4 read none.
+/// What a connector repeats in datagrams. An old one sends none.
 /// One that sends them also confirms each connection to its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Heartbeat {
@@ -117,7 +117,7 @@ pub fn mark(secret: &Secret, tunnel: &str) -> u32 {
     (secret.mark(tunnel) >> 40) as u32
 }
 
-/// Whether the responding node reaches this one. Since protocol 7.
+/// Whether the responding node reaches this one.
 #[derive(Serialize, Deserialize)]
 pub struct ReachesNode(pub NodeName);
 query!(

@@ -42,9 +42,9 @@ pub enum Scope {
     Host(Host),
     /// Everything of the site.
     All,
-    /// Everything of the site but its versioned files, since protocol 5.
+    /// Everything of the site but its versioned files.
     Pages,
-    /// One path with any query or none, since protocol 7.
+    /// One path with any query or none.
     Path {
         /// Only this host.
         host: Option<Host>,

@@ -182,7 +182,7 @@ impl Kind {
         matches!(self, Kind::Token | Kind::MeshSettings)
     }
 
-    /// Whether nodes of protocol 3 have commands and a snapshot section for it.
+    /// Whether old logs have commands, and snapshots a section, for this kind alone.
     pub fn is_released(self) -> bool {
         self <= Kind::Acme
     }

@@ -5,7 +5,7 @@ use std::fmt;
 const DEMANDS_FORMAT: &str = "demanded";
 const NEXTJS: &str = "nextjs";
 
-/// A size and format of an image, in canonical form. Its text is part of cache keys and protocol 6.
+/// A size and format of an image, in canonical form. Its text is part of cache keys and questions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Transform {
     /// The largest width in pixels; 0 for any.
@@ -21,7 +21,7 @@ pub struct Transform {
     /// Whether the URL names the format, so that an original in another one will not do. Since
     /// protocol 7.
     pub demands_format: bool,
-    /// Whether the result lives as long as one of Next.js's optimizer. Since protocol 7.
+    /// Whether the result lives as long as one of Next.js's optimizer.
     pub has_nextjs_lifetime: bool,
 }
 

@@ -65,7 +65,7 @@ enum Copies<T> {
     Salted,
     /// They may not if this part of the value differs.
     SaltedIf(Differs<T>),
-    /// The same in a log of protocol 5. Before, `apply` must give the result of older nodes.
+    /// The same once the log records owners. Before, `apply` must give the result that it gave.
     SaltedSince5(Differs<T>),
     /// The key holds or selects behaviors or origins. Those that a request meets are compared.
     Selects,
@@ -176,7 +176,7 @@ impl Origin {
 pub(crate) fn fetches_alike(
     (old_site, old): (&Distribution, &CacheBehavior),
     (new_site, new): (&Distribution, &CacheBehavior),
-    has_protocol_5: bool,
+    has_owners: bool,
 ) -> bool {
     let old_failover = old_site.group_of(old).map(|group| &group.failover_status_codes);
     let new_failover = new_site.group_of(new).map(|group| &group.failover_status_codes);
@@ -197,8 +197,8 @@ pub(crate) fn fetches_alike(
                 .origins_of(new)
                 .all(|one| old_site.origin_called(&one.id).is_none() || stays(one))
     };
-    shares_copies((old_site, new_site), has_protocol_5)
-        && shares_copies((old, new), has_protocol_5)
+    shares_copies((old_site, new_site), has_owners)
+        && shares_copies((old, new), has_owners)
         && (origins_share_copies(old_site.origins_of(old), new_site.origins_of(new))
             || is_same_pool())
         && old_failover == new_failover
@@ -214,12 +214,12 @@ fn origins_share_copies<'a>(
     old.len() == new.len() && old.into_iter().zip(new).all(|pair| shares_copies(pair, true))
 }
 
-fn shares_copies<T: Classified>((old, new): (&T, &T), has_protocol_5: bool) -> bool {
+fn shares_copies<T: Classified>((old, new): (&T, &T), has_owners: bool) -> bool {
     T::ROWS.iter().all(|row| match row.copies {
         Copies::Shared | Copies::Keyed | Copies::Selects => true,
         Copies::Salted => !(row.differs)(old, new),
         Copies::SaltedIf(differs) => !differs(old, new),
-        Copies::SaltedSince5(differs) => !(has_protocol_5 && differs(old, new)),
+        Copies::SaltedSince5(differs) => !(has_owners && differs(old, new)),
     })
 }
 

@@ -37,7 +37,7 @@ pub const DERIVED_HEADERS: [&str; 6] = [
     "cloudfront-is-smarttv-viewer",
     FORWARDED_PROTO,
 ];
-/// The derived header with the viewer's scheme. Nodes of protocol 3 refuse policies that list it.
+/// The derived header with the viewer's scheme.
 pub const FORWARDED_PROTO: &str = "cloudfront-forwarded-proto";
 
 /// How long responses are cached, and what is in their key: CloudFront's cache policy.

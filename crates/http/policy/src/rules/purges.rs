@@ -1,8 +1,7 @@
 //! What a purge covers besides the scopes that it names.
 //!
 //! A rewritten request is cached under its new path, and checked against the purges of both. A
-//! purge also names the paths that the rules lead to, since nodes before protocol 5 check only
-//! these, and so that the copies there are counted and deleted.
+//! purge also names the paths that the rules lead to, so that the copies there are counted and deleted.
 
 use std::collections::BTreeSet;
 

@@ -32,7 +32,7 @@ pub struct NodeLocalOrigins {
     pub node: String,
     /// Its region.
     pub region: String,
-    /// Missing if the node does not answer, or is of an earlier release.
+    /// Missing if the node does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sites: Option<Vec<String>>,
 }

@@ -43,8 +43,7 @@ impl Group {
         }
     }
 
-    /// Lets that one of `voters` lead which has most of the log, and returns the new leader. All
-    /// voters must speak protocol 6.
+    /// Lets that one of `voters` lead which has most of the log, and returns the new leader.
     pub async fn transfer_leadership(
         &self,
         voters: &[Instance],

@@ -21,7 +21,7 @@ const WITH_ACTOR: u32 = u32::MAX;
 pub struct Envelope {
     /// By which a repeated command is recognised.
     pub id: CommandId,
-    /// Who asked for it; `None` for what nodes do themselves, and before protocol 4.
+    /// Who asked for it; `None` for what nodes do themselves, and in old logs.
     pub actor: Option<Actor>,
     /// What to do.
     pub command: Command,

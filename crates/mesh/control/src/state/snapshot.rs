@@ -142,7 +142,7 @@ sections! {
 struct Snapshot {
     state: State,
     definitions: DefinitionsSection,
-    /// Those of kinds that came after protocol 3.
+    /// Those of kinds without a section of their own.
     documents: Vec<AnyDocument>,
 }
 

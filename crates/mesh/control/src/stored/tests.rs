@@ -527,7 +527,7 @@ fn the_region_of_an_origin_is_read_and_written_as_it_was() {
 /// A site with restricted content and an encrypted field.
 fn restricted() -> Vec<Envelope> {
     let definitions = json!({
-        "public_keys": [{ "name": "signer", "pem": include_str!("rsa.pem") }],
+        "public_keys": [{ "name": "signer", "pem": include_str!("../../tests/rsa.pem") }],
         "key_groups": [{ "name": "players", "keys": ["signer"] }],
         "field_level_encryption": [{
             "name": "payment",

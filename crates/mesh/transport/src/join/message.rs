@@ -25,9 +25,9 @@ pub enum Request {
     Token { enrolment: Enrolment, name: Option<NodeName> },
     /// A request from somebody who knows the join secret.
     Secret { proof: Proof, request: JoinRequest },
-    /// The holder of a join token asks for its region. Since protocol 6.
+    /// The holder of a join token asks for its region.
     Locate { secret: Short, far_from: Option<RegionsDigest> },
-    /// Like `Token`, with the region that the machine has chosen. Since protocol 6.
+    /// Like `Token`, with the region that the machine has chosen.
     TokenIn { enrolment: Enrolment, name: Option<NodeName>, region: Region },
 }
 
@@ -95,7 +95,7 @@ pub enum JoinRequest {
     Probe,
     /// A certificate.
     Enrol(Applicant),
-    /// Its region. Since protocol 6.
+    /// Its region.
     Locate(Locate),
 }
 

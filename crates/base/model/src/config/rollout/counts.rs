@@ -41,7 +41,7 @@ pub struct Counts {
     pub warm_misses: u64,
     /// The warm ones by their time to the first byte.
     pub latencies: [u64; BUCKETS],
-    /// How they ended. It has a query of its own, which nodes before protocol 5 do not know.
+    /// How they ended. It travels beside the other counts.
     #[serde(skip)]
     pub endings: Endings,
 }

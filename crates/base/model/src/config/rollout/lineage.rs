@@ -28,14 +28,14 @@ impl Lineage {
     pub fn of_candidate(
         id: RolloutId,
         (current, candidate): (&Distribution, &Distribution),
-        has_protocol_5: bool,
+        has_owners: bool,
         is_changed: impl Fn(&DefinitionName) -> bool,
     ) -> Lineage {
         let (before, after) = (in_order(current), in_order(candidate));
         let salt_at = |at: usize| {
             let new = after[at];
             let salts = predecessors(&before, &after, at).map(|old| {
-                let is_same = fetches_alike((current, old), (candidate, new), has_protocol_5)
+                let is_same = fetches_alike((current, old), (candidate, new), has_owners)
                     && !new.request_function().is_some_and(&is_changed);
                 if is_same { old.salt } else { id }
             });

@@ -16,7 +16,7 @@ static POOL_MEMBER: HeaderName = HeaderName::from_static("shoal-member");
 static TARGET_URL: HeaderName = HeaderName::from_static("shoal-target");
 static ANONYMOUS: HeaderName = HeaderName::from_static("shoal-anonymous");
 
-/// The member of a pool that has sent a response. Since protocol 6.
+/// The member of a pool that has sent a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolMember {
     /// As `policy::pool::mark` names it.
@@ -104,7 +104,6 @@ pub fn take_pool_member(response: &mut HeaderMap) -> Option<PoolMember> {
 }
 
 /// Notes the hash of the URL for which the target of a redirect has sent or confirmed the response.
-/// Since protocol 7.
 pub fn set_target_url(response: &mut HeaderMap, hash: HeaderValue) {
     response.insert(&TARGET_URL, hash);
 }

@@ -99,7 +99,7 @@ fn versions_that_bypass_the_cache_differently_share_no_copies() {
     let shares = |old: Distribution| {
         let old = (&old, &old.default_cache_behavior);
         let new = (&plain, &plain.default_cache_behavior);
-        assert!(fetches_alike(old, new, false), "a log of protocol 4 gives the result of 0.3");
+        assert!(fetches_alike(old, new, false), "a log without owners keeps its result");
         fetches_alike(old, new, true)
     };
     let session = "session".to_owned().try_into().unwrap();

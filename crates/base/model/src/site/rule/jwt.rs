@@ -72,7 +72,7 @@ pub struct Jwt {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "expected text in quotes, or a list of such")]
 pub enum AnyOf {
-    /// The only form before protocol 5.
+    /// A single one.
     One(String),
     /// A list.
     Several(Vec<String>),

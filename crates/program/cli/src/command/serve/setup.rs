@@ -14,7 +14,6 @@ use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
-use node::certify::other_name;
 use node::config::Config;
 use node::host::Machine;
 use node::region_search::RegionSearch;
@@ -213,7 +212,9 @@ mod tests {
     fn only_refusals_of_the_token_itself_are_final() {
         use control::Refusal::{InviteUsed, NoSuchInvite};
         let [a, b] = ["a", "b"].map(|name| name.parse().unwrap());
-        for reason in [InviteUsed.to_string(), NoSuchInvite.to_string(), other_name(&a, &b)] {
+        for reason in
+            [InviteUsed.to_string(), NoSuchInvite.to_string(), node::certify::other_name(&a, &b)]
+        {
             assert!(is_about_token(&reason), "{reason}");
         }
         assert!(!is_about_token("this node is still starting"));
