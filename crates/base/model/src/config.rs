@@ -11,3 +11,4 @@ pub mod token;
 pub mod cloudfront;
 pub mod resource;
 pub mod rollout;
+pub mod protocol;

@@ -20,10 +20,10 @@ pub use base::{
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{
-    address_set, cloudfront, definitions, dns_provider, notification, real_time_log, redirect_list,
-    resource, rollout, token,
+    address_set, cloudfront, definitions, dns_provider, notification, protocol, real_time_log,
+    redirect_list, resource, rollout, token,
 };
-pub use mesh::{mesh_settings, node, position, protocol, secret, zone};
+pub use mesh::{mesh_settings, node, position, secret, zone};
 pub use message::{field, fields, image, media_type, redirect, url};
 pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_key};
 pub use reports::{dns, evidence, explanation, rehearsal, traffic};

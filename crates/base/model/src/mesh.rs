@@ -2,7 +2,6 @@
 
 pub mod node;
 pub mod position;
-pub mod protocol;
 pub mod secret;
 pub mod zone;
 pub mod mesh_settings;

@@ -8,10 +8,11 @@
 mod tests;
 
 use model::resource::Key;
-use model::{Definition, FunctionCode, FunctionStages, NodeName};
+use model::{Definition, DefinitionName, FunctionCode, FunctionStages, NodeName};
 
+use crate::acme;
 use crate::command::{Actor, Change, Command, CommandId, Envelope, Refusal, Site};
-use crate::{State, acme, functions};
+use crate::functions::{self, Stages};
 
 /// What the log has had so far. `apply` must give the same result as in the release that wrote it.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -24,35 +25,32 @@ pub(crate) struct Modes {
     pub(crate) has_path_purges: bool,
 }
 
-impl State {
-    /// What the leader `node` logs before any other command, until both old modes have ended.
-    pub fn end_of_old_modes(
-        &self,
-        random: impl FnOnce() -> u128,
-        node: &NodeName,
-    ) -> Option<Envelope> {
-        (self.mesh().is_some() && !(self.modes.has_batches && self.modes.has_owners)).then(|| {
+impl Modes {
+    /// The command that ends both old modes, unless they have ended.
+    pub(crate) fn end(self, random: impl FnOnce() -> u128, node: &NodeName) -> Option<Envelope> {
+        (!(self.has_batches && self.has_owners)).then(|| {
             let name = model::token::LOOPBACK.parse().expect("it is a name");
             let actor = Actor { name, token: None, address: None, node: node.clone(), time: 0 };
             let id = CommandId::of_change(random());
             Envelope { id, actor: Some(actor), command: Command::Owners(Vec::new()) }
         })
     }
+}
 
-    /// The change that an old command for a function stands for, if it is about its code.
-    pub(crate) fn function_change(
+impl functions::Change {
+    /// The change that it stands for, if it is about code. `known` finds the stored functions.
+    pub(crate) fn of_code<'a>(
         &self,
-        old: &functions::Change,
+        known: impl FnOnce(&DefinitionName) -> Option<&'a Stages>,
     ) -> Result<Option<Change>, Refusal> {
-        Ok(match old {
+        Ok(match self {
             functions::Change::Put { name, code, store } => {
                 let development = FunctionCode { code: code.clone(), store: store.clone() };
                 Some(Change::put(FunctionStages { name: name.clone(), development, live: None }))
             }
             functions::Change::Publish { name, version } => {
                 let definition = || Definition::Function(name.clone());
-                let known = self.function(name);
-                let stages = known.ok_or_else(|| Refusal::NoSuchDefinition(definition()))?;
+                let stages = known(name).ok_or_else(|| Refusal::NoSuchDefinition(definition()))?;
                 if stages.development.version != *version {
                     return Err(Refusal::DefinitionChanged(definition()));
                 }

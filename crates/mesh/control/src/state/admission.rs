@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use model::{DistributionName, Invalidation, LogPosition, Member, Scope, WhenFenced};
+use model::{DistributionName, Invalidation, LogPosition, Member, NodeName, Scope, WhenFenced};
 
 use crate::command::{Command, Envelope, Refusal};
 use crate::quota::PurgeQuota;
@@ -34,6 +34,15 @@ pub enum AddedPurge {
 }
 
 impl State {
+    /// What the leader `node` logs before any other command, until both old modes have ended.
+    pub fn end_of_old_modes(
+        &self,
+        random: impl FnOnce() -> u128,
+        node: &NodeName,
+    ) -> Option<Envelope> {
+        self.mesh().and_then(|_| self.modes.end(random, node))
+    }
+
     /// Decides on each of the commands that are to follow this state, in their order.
     pub fn admit(&self, commands: &[Envelope], quota: PurgeQuota) -> Vec<Admission> {
         let has_join = commands.iter().any(|one| matches!(one.command, Command::Join { .. }));

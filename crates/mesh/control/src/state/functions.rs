@@ -42,7 +42,7 @@ impl State {
         change: &Change,
     ) -> Result<(), Refusal> {
         let mut next = self.clone();
-        next.write(at, self.function_change(change)?.as_slice())?;
+        next.write(at, change.of_code(|name| self.function(name))?.as_slice())?;
         if let Change::Store { store, values, date } = change {
             next.write_values([(store, values.as_slice())], *date, Source::released(at))?;
         }
