@@ -4,14 +4,9 @@
 use std::ops::Range;
 
 use anyhow::{Result, ensure};
-use http::{Method, Request, Response};
-use hyper::body::Incoming;
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
+use http::Method;
 use local::client::{self, Call};
-use model::Distribution;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 
 use crate::cluster::posts::metric;
 use crate::cluster::program::shoal_at;
@@ -82,34 +77,6 @@ async fn apply_names_the_first_other_distributions_and_its_json_all() -> Result<
     ensure!(said["others"].as_array().map(Vec::len) == Some(120), "{said}");
     ensure!(said["distributions"]["site121"]["change"] == "created", "{said}");
     stage.end().await
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn apply_works_with_a_node_that_only_lists_all_distributions() -> Result<()> {
-    let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let (admin, file) = (listener.local_addr()?, tempfile::NamedTempFile::new()?);
-    std::fs::write(&file, format!("[[distribution]]\nname = \"shop\"\norigin = {ORIGIN:?}\n"))?;
-    let site = |name: &str| anyhow::Ok(Distribution::of_origin(name.parse()?, ORIGIN)?);
-    let all = json!({ "distributions": [site("blog")?, site("shop")?] }).to_string();
-    let service = service_fn(move |request: Request<Incoming>| {
-        let (status, body) = match request.uri().to_string().as_str() {
-            "/v1/distributions?secrets=true" => (200, all.clone()),
-            "/v1/definitions" => (200, "{}".to_owned()),
-            _ => (404, String::new()),
-        };
-        std::future::ready(Response::builder().status(status).body(body))
-    });
-    let node = tokio::spawn(async move {
-        while let Ok((socket, _)) = listener.accept().await {
-            let http = hyper::server::conn::http1::Builder::new();
-            tokio::spawn(http.serve_connection(TokioIo::new(socket), service.clone()));
-        }
-    });
-    let said = shoal_at(admin, &["apply", &format!("--file={}", file.path().display())]).await;
-    node.abort();
-    let said = said?.well()?;
-    ensure!(said.contains("shop unchanged") && said.ends_with("as they are: blog\n"), "{said}");
-    Ok(())
 }
 
 async fn add_sites(stage: &Stage, sites: &[&str]) -> Result<()> {

@@ -42,7 +42,9 @@ impl Log {
         let mut entries = self.entries.lock().unwrap();
         let position = LogPosition::new(0, entries.len() as u64 + 1);
         let envelope = Envelope::new(CommandId(position.index().into()), command);
-        let entry = Entry(vec![codec::encode(&envelope)]).encode();
+        let leader = "leader".parse().unwrap();
+        let first = self.replica.state().end_of_old_modes(|| 0, &leader);
+        let entry = Entry(first.iter().chain([&envelope]).map(codec::encode).collect()).encode();
         entries.push(entry.clone());
         (position, self.replica.apply(position, &[entry]).unwrap().remove(0))
     }

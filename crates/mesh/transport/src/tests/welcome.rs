@@ -9,7 +9,7 @@ use quinn::{ClientConfig, ConnectionError, Endpoint};
 use rustls::RootCertStore;
 use rustls::version::TLS13;
 use wire::hello::{Answer, Kind, Lane, Reason};
-use wire::protocol::{PREFIX_BYTES, Prefix, Protocols};
+use wire::protocol::{MESH_ALPN, PREFIX_BYTES, Prefix, Protocols};
 
 use super::fixture::{
     Mesh, Node, Pair, anywhere, authority, certify, endpoint, now, pair, pair_of, speaking, us,
@@ -42,7 +42,7 @@ fn without_certificate(trusted: &Credentials) -> Endpoint {
         .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
-    config.alpn_protocols = vec![b"shoal".to_vec()];
+    config.alpn_protocols = vec![MESH_ALPN.to_vec()];
     let mut endpoint = Endpoint::client(anywhere()).unwrap();
     let config = QuicClientConfig::try_from(config).unwrap();
     endpoint.set_default_client_config(ClientConfig::new(Arc::new(config)));

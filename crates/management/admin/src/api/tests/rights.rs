@@ -139,8 +139,17 @@ async fn token_for_one_site_neither_sees_nor_changes_the_other() {
             let own = send(&mesh_with(right, Some("shop"), None), &method, &path, SHOP).await;
             assert!(path == "/openapi.json" || !own.text.contains("blog"), "{route}: {}", own.text);
             assert!(!documented.ends_with("whole mesh") || own.status == 403, "{route}");
-            // The answers for a site that exists and for one that does not are alike.
             let backend = mesh_with(right, Some("shop"), None);
+            // It names no site, and undoes the last change of the token's own, however often.
+            if path == "/v1/rollback" {
+                for _ in 0..3 {
+                    send(&backend, &method, &path, SHOP).await;
+                }
+                let state = backend.state.lock().unwrap();
+                assert!(state.distribution(&"blog".parse().unwrap()).is_some(), "{route}");
+                continue;
+            }
+            // The answers for a site that exists and for one that does not are alike.
             let other = send(&backend, &method, &path, ["blog", "blog.example"]).await;
             let missing = send(&backend, &method, &path, ["none", "none.example"]).await;
             let is_timed = path == "/v1/audit";

@@ -28,11 +28,15 @@ fn host(name: &str) -> Host {
 }
 
 fn automatic(aliases: &[&str]) -> Command {
+    Command::put(automatic_site(aliases))
+}
+
+fn automatic_site(aliases: &[&str]) -> Distribution {
     let certificate = Some(CertificateChoice::Auto);
-    Command::put(Distribution {
+    Distribution {
         viewer_certificate: Some(ViewerCertificate { certificate, ..ViewerCertificate::default() }),
         ..distribution("shop", aliases)
-    })
+    }
 }
 
 fn authority(directory: &str) -> Command {

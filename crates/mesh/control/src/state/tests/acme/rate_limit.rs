@@ -31,9 +31,8 @@ impl Mesh {
     }
 
     fn add(&mut self, name: &str, alias: &str) {
-        let Command::PutDistribution(site) = automatic(&[alias]) else { unreachable!() };
         let name = name.parse().unwrap();
-        self.log.say(Command::put(Distribution { name, ..site })).unwrap();
+        self.log.say(Command::put(Distribution { name, ..automatic_site(&[alias]) })).unwrap();
     }
 
     fn take(&mut self, date: u64) -> Option<String> {
