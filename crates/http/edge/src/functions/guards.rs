@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use http::StatusCode;
 use http::header::{LOCATION, SET_COOKIE};
-use model::{Attributes, DefinitionName, Path};
+use model::{Attributes, DefinitionName, Path, url};
 use policy::{OtherBehavior, Relation, is_same_page};
 use ports::Account;
 use ports::resolved::{Detour, Resolved};
@@ -63,8 +63,7 @@ pub(super) async fn run_all(
     let Some(resolved) = rewrites.pop() else { return Ok(None) };
     // Either rewrite may be a refusal, which the other would undo.
     if !rewrites.is_empty() || leads_elsewhere(&before.requested_url.path, &request.resolved) {
-        let reason = "this path has several readings, which functions send to different places";
-        return Err(RuleAnswer::new(StatusCode::BAD_REQUEST, "ambiguous-path", reason).into());
+        return Err(ambiguous());
     }
     let earlier = Vec::from_iter(resolved.earlier_paths().cloned());
     request.resolved = resolved.rewritten_from(&before).with_other_urls(earlier);
@@ -73,7 +72,7 @@ pub(super) async fn run_all(
 }
 
 /// Runs the functions of the behaviors of the path to which a function has rewritten the `viewers`.
-/// Returns the response of one that refuses. The default behavior's redirects are for pages.
+/// Returns the response of one that refuses.
 pub(crate) async fn refusal_after_rewrite(
     edge: &Arc<Edge>,
     (behaviors, viewers): (&[OtherBehavior], &Path),
@@ -90,17 +89,60 @@ pub(crate) async fn refusal_after_rewrite(
         let verdict = ask(edge, name, other, request, account).await;
         request.resolved = rewritten.clone();
         account.note(&rewritten);
-        let Verdict::Answers(mut response) = verdict? else { continue };
-        let status = response.status;
-        let location = response.headers.unpacked().get(LOCATION).and_then(|it| it.to_str().ok());
-        let path = location.and_then(|it| it.split('?').next());
-        let leads_back = path.is_some_and(|it| it.ends_with(viewers.without_query()));
-        if status.as_u16() >= 400 || other.place.is_some() && !leads_back {
-            return Ok(Some(response));
+        match verdict? {
+            Verdict::Answers(mut response) => {
+                let is_redirect = response.status.is_redirection();
+                let headers = response.headers.unpacked();
+                let location = headers.get(LOCATION).and_then(|it| it.to_str().ok());
+                let is_harmless = match location.filter(|_| is_redirect) {
+                    Some(to) => leads_to_same_content(to, other, viewers, request),
+                    None => other.place.is_none() && response.status.as_u16() < 400,
+                };
+                if !is_harmless {
+                    return Ok(Some(response));
+                }
+                account.detail = None;
+            }
+            // The default behavior's function is the site's router, and a prefix or suffix keeps the page.
+            Verdict::Rewrites(to) => {
+                let keeps_page =
+                    to.requested_url.path.without_query().contains(other.path.as_str());
+                let has_parameter =
+                    adds_parameter(&rewritten.requested_url.path, &to.requested_url.path);
+                if other.place.is_some() && (!keeps_page || has_parameter) {
+                    return Err(ambiguous());
+                }
+            }
+            Verdict::Admits => {}
         }
-        account.detail = None;
     }
     Ok(None)
+}
+
+/// Whether the redirect of `other`'s function leads back to the `viewers` URL, or, for the default
+/// behavior, only chooses a host or a prefix such as a language.
+fn leads_to_same_content(
+    location: &str,
+    other: &OtherBehavior,
+    viewers: &Path,
+    request: &ViewerRequest,
+) -> bool {
+    let (_, authority, target) = url::split(location);
+    let Ok(to) = Path::parse(target) else { return false };
+    let is_own_host = authority.is_empty() || authority.eq_ignore_ascii_case(&request.sent.host);
+    let site = request.site();
+    let has_own_function = site.behavior_at(policy::place(site, &to)).request_function()
+        == request.behavior().request_function();
+    let keeps_path = to.without_query().ends_with(other.path.as_str())
+        && (other.path.as_str() != "/" || is_own_host && has_own_function);
+    let is_back = is_own_host && to.without_query() == viewers.without_query();
+    (is_back || other.place.is_none() && keeps_path)
+        && (to.query().is_none() || to.query() == viewers.query())
+}
+
+fn ambiguous() -> Refusal {
+    let reason = "this path has several readings, which functions send to different places";
+    RuleAnswer::new(StatusCode::BAD_REQUEST, "ambiguous-path", reason).into()
 }
 
 /// Follows the redirects that only correct the URL, since the function may check the viewer there.

@@ -35,12 +35,14 @@ pub(super) fn remember(cx: &mut Context<'_>) -> Flow {
 pub(super) fn is_due(cx: &mut Context<'_>) -> bool {
     let Some(before) = &cx.progress.before_function else { return false };
     let Resolved { distribution: site, requested_url, .. } = &cx.request.resolved;
-    // The guards of the viewer's path hold for these spellings.
-    if policy::is_same_page(&requested_url.path, &before.resolved.requested_url.path) {
+    let [now, asked] = [requested_url, &before.resolved.requested_url].map(|it| &it.path);
+    let added = now.without_query().strip_prefix(asked.without_query());
+    // The guards of a directory include those of its index file.
+    if added == Some("") || added == Some("index.html") && asked.without_query().ends_with('/') {
         return false;
     }
     let servers = |behavior| site.origins_of(behavior).flat_map(Origin::servers);
-    let own = site.behavior_at(policy::place(site, &requested_url.path));
+    let own = site.behavior_at(policy::place(site, now));
     site.rules.iter().any(|rule| rule.origin.is_some())
         || servers(own).any(|it| servers(cx.request.behavior()).any(|other| other == it))
 }

@@ -102,13 +102,21 @@ impl OtherBehavior {
     }
 
     /// The target of its function's redirect to `location`, if that only corrects the case, the
-    /// final slash or the index file. The viewer may have asked for that very URL.
+    /// final slash or the index file, or removes the `.html` that a function may have added. The
+    /// viewer may have asked for that very URL.
     pub fn correction(&self, location: &str, host: &str, query: Option<&str>) -> Option<Path> {
         let (_, authority, target) = url::split(location);
         let to = Path::parse(target).ok()?;
-        let is_correction = matches!(self.relation, Relation::Similar | Relation::IndexFile)
+        let is_same = match self.relation {
+            Relation::Similar | Relation::IndexFile => is_same_page(&to, &self.path),
+            Relation::AfterFunction => {
+                is_same_page(&to, &self.path)
+                    || self.path.as_str().strip_suffix(".html") == Some(to.without_query())
+            }
+            Relation::Spelling | Relation::BeforeRewrite => false,
+        };
+        let is_correction = is_same
             && (authority.is_empty() || authority.eq_ignore_ascii_case(host))
-            && is_same_page(&to, &self.path)
             && (to.query().is_none() || to.query() == query);
         is_correction.then(|| to.with_query(query))
     }
