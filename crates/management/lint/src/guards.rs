@@ -23,11 +23,8 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             let placeholder = named_segment(path).map(|name| {
                 format!("{name} matches only that text, so the rule protects nothing: write *, or use path_regex")
             });
-            // `/.*` and `/*/.*` are meant for hidden files.
-            let before = path.strip_suffix('$').unwrap_or(path).strip_suffix("/.*");
-            let regex = before.filter(|it| !it.is_empty() && !it.ends_with('*'));
-            let regex =
-                regex.map(|_| "is no regular expression: write *, or use path_regex".into());
+            let regex = is_like_regex(path)
+                .then(|| "is no regular expression: write *, or use path_regex".into());
             if let Some(message) = placeholder.or(regex).or_else(|| invisible_character(path)) {
                 warnings.add_exposure(format!("rules[{at}].when.path"), message);
             }
@@ -37,6 +34,15 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         let message = "no certificate is required: add a rule with client_certificate = {}";
         warnings.add_exposure("client_roots".to_owned(), message.to_owned());
     }
+}
+
+/// `/.*` and `/*/.*` are meant for hidden files, and `/c$` is a share of Windows.
+fn is_like_regex(path: &str) -> bool {
+    let last = path.rsplit('/').next().unwrap_or(path);
+    path.strip_suffix("/.*").is_some_and(|it| !it.is_empty() && !it.ends_with('*'))
+        || last.ends_with('$') && last.len() > 2
+        || last == ".+"
+        || path.contains("/(") && (path.contains('|') || path.contains("%7C"))
 }
 
 #[cfg(test)]
@@ -60,6 +66,12 @@ mod tests {
             (block("/wiki/Special:Users"), None),
             (block("/users/[id]/admin"), Some("rules[0].when.path")),
             (block("/admin/.*"), Some("rules[0].when.path")),
+            (block("/users/{id}.json"), Some("rules[0].when.path")),
+            (block("/docs/[...slug]"), Some("rules[0].when.path")),
+            (block("/*.php$"), Some("rules[0].when.path")),
+            (block("/admin/.+"), Some("rules[0].when.path")),
+            (block("/(admin|staff)/*"), Some("rules[0].when.path")),
+            (refuse("when.header.user-agent = 'ChatGPT-User'"), Some("rules[0].when.header")),
             (block("/.*"), None),
             (block("/<script*"), None),
             (block("/share/c$"), None),

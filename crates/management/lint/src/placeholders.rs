@@ -58,8 +58,8 @@ fn in_target(target: &Target) -> Option<String> {
 pub(crate) fn named_segment(path: &str) -> Option<&str> {
     let marks = [(":", ""), ("{", "}"), ("%7B", "%7D"), ("<", ">"), ("%3C", "%3E"), ("[", "]")];
     path.split(['/', '?']).find(|segment| {
-        let name = marks.iter().find_map(|it| segment.strip_prefix(it.0)?.strip_suffix(it.1));
-        name.is_some_and(|name| name.starts_with(char::is_alphabetic))
+        let name = marks.iter().find_map(|it| segment.strip_prefix(it.0)?.rsplit_once(it.1));
+        name.is_some_and(|it| it.0.trim_start_matches(['[', '.']).starts_with(char::is_alphabetic))
     })
 }
 

@@ -132,8 +132,9 @@ fn check_user_agents(rule: &Rule, at: usize, warnings: &mut Warnings) {
             format!("matches only a User-Agent that is exactly {name:?}: write \"*{name}*\"");
         let is_negated = rule.when.header.iter().all(|(_, it)| !it.0.contains(name));
         // Some programs send only their name, but no crawler does.
-        let is_crawler =
-            ["bot", "crawl", "spider"].iter().any(|it| name.to_lowercase().contains(it));
+        let is_crawler = ["bot", "crawl", "spider", "gpt", "-ai", "external"]
+            .iter()
+            .any(|it| name.to_lowercase().contains(it));
         let is_open = is_enforced_guard(rule) && !is_negated && is_crawler;
         warnings.add_as(is_open, format!("rules[{at}].when.header"), message);
     }
