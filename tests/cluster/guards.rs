@@ -48,6 +48,22 @@ async fn apply_removes_a_guard_that_was_set_by_hand_only_with_yes() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn apply_asks_before_it_removes_a_guard_that_a_rollback_has_restored() -> Result<()> {
+    let stage = stage().await?;
+    let owner = Operator::at(&stage, NODE);
+    for (name, rollback) in [("shop", "rollback"), ("blog", "rollback site blog")] {
+        for keys in [BLOCK, ""] {
+            owner.write("site.toml", site(&stage, name, keys))?;
+            owner.ok("apply site.toml").await?;
+        }
+        owner.ok(rollback).await?;
+        let refused = owner.run("apply site.toml").await?;
+        ensure!(refused.code == 1 && refused.err.contains("--yes"), "{rollback}: {refused:?}");
+    }
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn apply_admits_nobody_again_who_was_locked_out_by_hand() -> Result<()> {
     let stage = stage().await?;
     let owner = Operator::at(&stage, NODE);
@@ -61,6 +77,11 @@ async fn apply_admits_nobody_again_who_was_locked_out_by_hand() -> Result<()> {
         (leaked, password("{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=")),
         (allow(both), allow(one)),
         (set(one), set(both)),
+        (String::new(), "[[distribution.rules]]\nrespond.status = 410".to_owned()),
+        (
+            String::new(),
+            "[distribution.default_cache_behavior]\ncache_policy = 'CachingDisabled'".to_owned(),
+        ),
     ] {
         owner.write("shop.toml", site(&stage, "shop", &in_file))?;
         owner.ok("apply shop.toml").await?;
@@ -152,5 +173,52 @@ async fn function_leads_past_no_other_function_and_to_no_guarded_server() -> Res
     owner.ok("apply shop.toml").await?;
     let refused = page(&stage, "blog", "/c").await?;
     ensure!(refused.starts_with("502") && refused.contains("another site guards"), "{refused}");
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn function_refuses_after_a_rewrite_in_each_way_and_routers_go_on() -> Result<()> {
+    let stage = stage().await?;
+    let owner = Operator::at(&stage, NODE);
+    let redirect = |to| {
+        format!(
+            "return {{ statusCode: 302, headers: {{ location: {{ value: {to} }} }}, body: '302' }};"
+        )
+    };
+    for (name, code) in [
+        ("strip", "r.uri = r.uri.slice(3);".to_owned()),
+        ("index", "r.uri += '/index.html';".to_owned()),
+        ("app", "r.uri = '/staff/app.html';".to_owned()),
+        ("deny", "return { statusCode: 401, body: '401' };".to_owned()),
+        ("login", redirect("'/login/'")),
+        ("login-page", "r.uri = '/login.html';".to_owned()),
+        ("clean", redirect("r.uri.replace('.html', '')")),
+        ("language", redirect("'/en' + r.uri")),
+    ] {
+        let code = format!("function handler(event) {{ var r = event.request; {code} return r; }}");
+        owner.write(&format!("{name}.js"), code)?;
+        owner.ok(&format!("function put {name}.js")).await?;
+        owner.ok(&format!("function publish {name}")).await?;
+    }
+    for (default, pattern, listed, path, expected) in [
+        ("index", "/staff/*", "deny", "/staff", "401"),
+        ("app", "/staff/*", "login", "/", "302"),
+        ("strip", "/staff/*", "login-page", "/en/staff/a", "400"),
+        ("login", "/en/*", "strip", "/en/a", "302"),
+        ("login", "/en/*", "strip", "/en/", "302"),
+        ("app", "*.html", "clean", "/settings", "/staff/app.html"),
+        ("language", "/??/*", "strip", "/de/a", "/a"),
+        ("language", "/??/*", "strip", "/de/", "/"),
+    ] {
+        let keys = format!(
+            "[distribution.default_cache_behavior]\nfunctions.viewer_request = '{default}'\n\
+             [[distribution.cache_behaviors]]\npath_pattern = '{pattern}'\n\
+             functions.viewer_request = '{listed}'"
+        );
+        owner.write("shop.toml", site(&stage, "shop", &keys))?;
+        owner.ok("apply shop.toml").await?;
+        let got = page(&stage, "shop", path).await?;
+        ensure!(got.starts_with(expected), "{path} with {keys}: {got}");
+    }
     stage.end().await
 }

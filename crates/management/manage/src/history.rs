@@ -74,10 +74,7 @@ impl Session {
         let versions = self.versions(&state, key.clone())?;
         let current = versions.current();
         let target = to.map_or_else(|| versions.before(current), |number| versions.get(number))?;
-        let mut change = write_again(&state, &key, target, if_version)?;
-        if let Change::Put { document, tags, .. } = &mut change {
-            *tags = crate::manual_guards::tags(&state, document, tags.take());
-        }
+        let change = write_again(&state, &key, target, if_version)?;
         let options = write_options(&query, &purge)?;
         let (from, to, differences) = (current.number, target.number, compare(current, target)?);
         let result =
@@ -145,7 +142,8 @@ fn write_again(
     })?;
     let version = if_version.or_else(|| Some(state.resource(key)?.version));
     let condition = version.map_or(Condition::Absent, Condition::Version);
-    let change = Change::put(document).with_tags(Some(target.tags.clone())).only_if(condition);
+    let tags = crate::manual_guards::tags(state, &document, Some(target.tags.clone()));
+    let change = Change::put(document).with_tags(tags).only_if(condition);
     // Clients of CloudFront's API expect a new ETag from every write.
     let revision = state.record_of(key).map_or(0, |record| record.revision + 1);
     let record = target.record.as_deref().map(|it| Record { revision, ..it.clone() });

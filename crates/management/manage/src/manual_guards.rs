@@ -49,6 +49,7 @@ pub fn guards(document: &Document) -> BTreeSet<String> {
     match document {
         Document::Distribution(site) => of_rules(site).into_iter().chain(of_site(site)).collect(),
         Document::AddressSet(set) => [format!("the addresses {}", json(&set.addresses))].into(),
+        Document::KeyGroup(group) => [format!("only the keys {}", json(&group.keys))].into(),
         _ => BTreeSet::new(),
     }
 }
@@ -57,7 +58,8 @@ fn of_rules(site: &Distribution) -> Vec<String> {
     let (mut guards, mut allowed) = (Vec::new(), Vec::new());
     for rule in site.rules.iter().filter(|rule| rule.mode == Mode::Enforce) {
         allowed.extend(rule.allow.then_some(&rule.when));
-        let is_guard = rule.is_guard() || rule.rate_limit.is_some();
+        let is_gone = rule.respond.as_ref().is_some_and(|it| it.status == 410);
+        let is_guard = rule.is_guard() || rule.rate_limit.is_some() || is_gone;
         let action = rule.action().filter(|_| is_guard).map(|it| it.key());
         let Some(key) = action.or(rule.bypass_cache.then_some("bypass_cache")) else { continue };
         let Rule { basic_auth, jwt, forward_auth, client_certificate, .. } = rule;
@@ -91,6 +93,7 @@ fn of_site(site: &Distribution) -> Vec<String> {
             (signed.as_str(), !it.trusted_key_groups.is_empty()),
             ("required HTTPS", it.viewer_protocol_policy != ViewerProtocolPolicy::AllowAll),
             ("fixed_response", refuses),
+            ("disabled caching", it.cache_policy.is_disabled()),
             ("functions.viewer_request", it.request_function().is_some()),
             ("field_level_encryption", it.field_level_encryption.is_some()),
         ];
