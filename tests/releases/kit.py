@@ -101,6 +101,8 @@ class Origin(ScriptedOrigin):
         super().__init__(self.reply)
         self.version = 1
         self.missing: list[str] = []
+        # The paths of conditional requests.
+        self.revalidated: set[str] = set()
         self.start()
 
     def distribution(self, name: str = "demo", host: str = HOST) -> str:
@@ -135,6 +137,8 @@ cache_policy = {{ max_ttl_seconds = 2000000000 }}
             headers["Content-Type"] = "image/png"
         wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", request.headers.get("Range", ""))
         known = request.headers.get("If-None-Match")
+        if known:
+            self.revalidated.add(request.target)
         if known == etag:
             return Reply(304, headers | {"ETag": etag})
         if wanted and request.headers.get("If-Range", etag) == etag:

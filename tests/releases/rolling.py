@@ -164,12 +164,16 @@ class Writer:
         self.purged = [self.cached.popitem()[0]]
         self.mesh.nodes[0].shoal("purge", *self.purged, "--distribution=quiet", "--wait=fenced")
 
-    def assert_caches_last(self) -> None:
+    def assert_caches_last(self, are_confirmed: bool) -> None:
+        """The new build has the origin confirm the copies of 0.6, which are outdated by now."""
         for path in [*self.cached, *self.purged]:
             bodies = {node.leased().get(path, QUIET_HOST).body for node in self.mesh.nodes}
             # A node that avoids a slow owner may fetch anew, but the owner itself has its copy.
             current = content(path, self.mesh.origin.version)
-            if path in self.cached:
+            if path in self.cached and are_confirmed:
+                assert path in self.mesh.origin.revalidated, f"no node has kept {path}"
+                assert bodies == {current}, f"{path} was not confirmed"
+            elif path in self.cached:
                 assert bodies - {current} == {self.cached[path]}, f"no node has kept {path}"
             else:
                 assert bodies == {current}, f"{path} was purged: {bodies}"
@@ -209,7 +213,7 @@ def upgrade_and_downgrade_under_load_lose_nothing(new: str, old: str) -> None:
             for build, program in (("new", new), ("old", old)):
                 writer.fill_caches(f"before-{build}")
                 replace_nodes(writer, build, program)
-                writer.assert_caches_last()
+                writer.assert_caches_last(are_confirmed=build == "new")
         load.report()
         assert not load.failures, "\n".join(load.failures[:20])
         assert_history_is_exact(mesh, load.counts.total())

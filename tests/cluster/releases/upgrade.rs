@@ -45,6 +45,8 @@ async fn every_toml_block_of_the_last_manual_is_valid() -> Result<()> {
     let mut export = tokio::process::Command::new("sh");
     export.args(["-c", "git archive \"$0\" README.md docs | tar -x -C \"$1\"", commit]);
     run(export.arg(manual.path()).current_dir(markdown::root())).await?;
+    // It shows the pins of protocols that are now refused, which the changelog says.
+    std::fs::remove_file(manual.path().join("docs/reference/older-upgrades.md"))?;
     examples::check_all(markdown::pages_in(manual.path())?).await
 }
 
