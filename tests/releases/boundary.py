@@ -106,6 +106,18 @@ def node_of_an_older_protocol_is_refused_with_the_remedy(new, old):
         )
 
 
+def member_that_is_off_holds_up_no_change_once_a_new_key_is_stored(new, _old):
+    with Mesh(new) as mesh:
+        first = mesh.add("first", "--bootstrap").start().leased()
+        edge = mesh.add("edge", f"--seed={first.peers}", tiers="edge").start().leased()
+        sites = [mesh.origin.distribution(it, f"{it}.example") for it in ("a", "b")]
+        sites = [it.replace("{ max_ttl", "{ share_if_public = true, max_ttl") for it in sites]
+        first.apply(sites[0])
+        edge.stop()
+        first.stop()
+        first.start().leased().apply(sites[1])
+
+
 if __name__ == "__main__":
     program, test, last = sys.argv[1:]
     globals()[test](str(Path(program).resolve()), str(Path(last).resolve()))

@@ -35,6 +35,7 @@ checks! {
     commands_of_each_release_work_with_a_node_of_the_other,
     new_node_replays_an_old_log_from_a_leader_of_the_last_release,
     node_of_an_older_protocol_is_refused_with_the_remedy,
+    member_that_is_off_holds_up_no_change_once_a_new_key_is_stored,
 }
 
 #[tokio::test]

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use control::Command;
+use control::{Command, State};
 use model::protocol::{self, NEWEST, OLDEST};
+use model::resource::Kind;
 use model::{Invalidation, Moment};
 
 use crate::Follow;
@@ -22,6 +23,10 @@ pub(crate) async fn check(
 ) -> Result<(), SubmitError> {
     let mut documents = command.given_changes().iter().filter_map(|it| it.document());
     let Some(key) = documents.find_map(protocol::new_key) else { return Ok(()) };
+    // Then the way back is closed already, and a member that is off must not hold up changes.
+    if has_new_key(&node.replica.state()) {
+        return Ok(());
+    }
     let deadline = deadline.min(node.host.now().plus(GOSSIP_WAIT));
     while let Some(member) = behind(&node.members.peers()) {
         if node.host.now() >= deadline {
@@ -33,6 +38,11 @@ pub(crate) async fn check(
         node.host.sleep(RETRY).await;
     }
     Ok(())
+}
+
+fn has_new_key(state: &State) -> bool {
+    let kinds = [Kind::Distribution, Kind::CachePolicy].into_iter();
+    kinds.flat_map(|kind| state.documents(kind)).any(|it| protocol::new_key(it).is_some())
 }
 
 /// The `purge` that goes with a change of settings, so that all `members` apply it.
