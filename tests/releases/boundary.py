@@ -92,6 +92,9 @@ def node_of_an_older_protocol_is_refused_with_the_remedy(new, old):
         ended = mesh.run(*joining.arguments())
         assert ended.returncode == 1 and REFUSAL in ended.stderr, ended
 
+        seeds = [f"--seed={it.peers}" for it in (pinned, first)]
+        mesh.add("other", *seeds, tiers="edge").start().leased()
+
         first.stop()
         first.start().leased()
         eventually("the status names it", lambda: REFUSAL in first.shoal("status"))

@@ -39,7 +39,8 @@ impl Seeds {
     }
 
     /// Connects to the seeds regularly, so that `follow` can join through them. Returns when one
-    /// says that this node must not join as it is. A member waits for older seeds to be upgraded.
+    /// says that this node must not join as it is. Older seeds stop only a new node, and only
+    /// if no other seed accepts it.
     pub(crate) async fn greet(&self, follow: &Follow, was_member: bool) -> anyhow::Error {
         let timeout = model::limits::HANDSHAKE;
         loop {
@@ -49,19 +50,18 @@ impl Seeds {
                 }
             });
             let configured = resolve(&self.configured).await.into_iter().map(|seed| async move {
-                match self.identify_one(seed, timeout).await {
-                    Ok(peer) => follow.add_seed(peer.name),
-                    Err(error) if is_final(&error, was_member) => return Some(error),
-                    Err(error) => {
-                        let error = anyhow::Error::new(error);
-                        tracing::warn!(%seed, "cannot join through this seed: {error:#}");
-                    }
-                }
-                None
+                let answer = self.identify_one(seed, timeout).await;
+                (seed, answer.map(|peer| follow.add_seed(peer.name)))
             });
-            let (refusals, _) = tokio::join!(join_all(configured), join_all(remembered));
-            if let Some(refusal) = refusals.into_iter().flatten().next() {
-                return refusal.into();
+            let (answers, _) = tokio::join!(join_all(configured), join_all(remembered));
+            let may_wait = was_member || answers.iter().any(|(_, answer)| answer.is_ok());
+            for (seed, answer) in answers {
+                let Err(error) = answer else { continue };
+                if is_final(&error, may_wait) {
+                    return error.into();
+                }
+                let error = anyhow::Error::new(error);
+                tracing::warn!(%seed, "cannot join through this seed: {error:#}");
             }
             tokio::time::sleep(ROUND).await;
         }
@@ -88,8 +88,8 @@ impl Seeds {
     }
 }
 
-fn is_final(error: &LinkError, was_member: bool) -> bool {
-    matches!(error, LinkError::Unwelcome { reason, .. } if *reason != Reason::Protocol || !was_member)
+fn is_final(error: &LinkError, may_wait: bool) -> bool {
+    matches!(error, LinkError::Unwelcome { reason, .. } if *reason != Reason::Protocol || !may_wait)
 }
 
 /// The addresses for `HOST:PORT`. Names that do not resolve are skipped.
