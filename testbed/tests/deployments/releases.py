@@ -47,6 +47,7 @@ state=/run/active/$unit
 case " $* " in
   *" daemon-reload "*) ;;
   *" is-active "*) [ -e "$state" ] ;;
+  *" reload "*) [ ! -e /run/refused ] ;;
   *" try-restart "*) [ ! -e "$state" ] || echo restarted > "$state" ;;
   *" start "* | *" restart "*) echo restarted > "$state" ;;
   *" stop "*) rm -f "$state"; echo "$unit" >> /run/stopped ;;
@@ -272,6 +273,12 @@ class Package(InChroot):
         self.add_service(CONNECTOR, "tunnel run")
         self.assertIn("hides the package's unit", self.install())
         self.shell(f"test -e {NODE}; test -e {COPY}")
+
+    def test_upgrade_that_fails_the_check_leaves_the_old_process_running(self):
+        self.install()
+        self.shell("echo running > /run/active/shoal.service; touch /run/refused")
+        self.assertIn("the old version goes on running", self.install())
+        self.assertEqual(self.state(), ("enabled", "running"))
 
     def test_upgrade_from_0_5_keeps_edited_flags_and_does_not_stop_the_node(self):
         shutil.copy(package_of_0_5(), self.path("/tmp/old.deb"))

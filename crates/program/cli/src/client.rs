@@ -112,14 +112,16 @@ pub(crate) struct Admin {
 }
 
 impl Admin {
-    /// The node whose admin port is `address`.
-    pub(crate) fn at(address: SocketAddr, token_file: Option<PathBuf>) -> Admin {
+    /// The node that runs with `config`. Beyond loopback, its admin port needs TLS.
+    pub(crate) fn of(config: &node::config::Config) -> Admin {
+        let address = config.admin.listen;
         let here = match address.ip().is_unspecified() {
             true => SocketAddr::from((Ipv4Addr::LOCALHOST, address.port())),
             false => address,
         };
-        let url = Address { host: here.to_string(), is_secure: false };
-        Admin { url, token_file, ca_file: None }
+        let url = Address { host: here.to_string(), is_secure: !here.ip().is_loopback() };
+        let ca_file = url.is_secure.then(|| config.tls_dir.join("ca.pem"));
+        Admin { url, token_file: config.admin.token_file.clone(), ca_file }
     }
 
     /// The file with the token, if one was given.

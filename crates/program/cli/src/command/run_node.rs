@@ -29,7 +29,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 
 /// Fails if the node runs, beside a member that this program would refuse.
 async fn check_mesh(config: &Config) -> anyhow::Result<()> {
-    let admin = Admin::at(config.admin.listen, config.admin.token_file.clone());
+    let admin = Admin::of(config);
     let Ok(status) = admin.get::<Status>("/v1/status", DEADLINE).await else { return Ok(()) };
     let name = config.name.as_str();
     for node in status.nodes.iter().filter(|it| status.node == name && it.alive && it.name != name)

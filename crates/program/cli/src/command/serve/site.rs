@@ -89,7 +89,7 @@ impl Guide {
         let data_dir = config.data_dir.clone();
         let https = config.https.map(|listen| Https { listen, data_dir: data_dir.clone() });
         let admin = config.admin.listen;
-        let client = Admin::at(admin, config.admin.token_file.clone());
+        let client = Admin::of(config);
         let node = config.name.clone();
         let local = config.local_origins.get(NAME).map(ToString::to_string);
         let first_site = config.first_site.clone();
