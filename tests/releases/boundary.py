@@ -104,7 +104,7 @@ def node_of_an_older_protocol_is_refused_with_the_remedy(new, old):
         pinned.flags.pop()
         pinned.start(old).leased()
         eventually("it is a member again", lambda: REFUSAL not in first.shoal("status"))
-        assert "of release 0.6: old" in eventually(
+        assert "(release 0.6, or `mesh.protocol`): old" in eventually(
             "it is named", lambda: first.sees_all_alive() and first.shoal("status")
         )
 

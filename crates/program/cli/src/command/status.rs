@@ -132,7 +132,9 @@ fn releases(nodes: &[NodeStatus]) -> String {
         let names = live().filter(|node| node.protocol == Some(oldest)).map(|node| &*node.name);
         let (names, release) =
             (Vec::from_iter(names).join(", "), model::protocol::release_of(oldest));
-        text += &format!("still at protocol {oldest}, of release {release}: {names}\n");
+        text += &format!(
+            "still at protocol {oldest} (release {release}, or `mesh.protocol`): {names}\n"
+        );
     }
     text
 }
