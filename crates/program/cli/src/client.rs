@@ -119,8 +119,9 @@ impl Admin {
             true => SocketAddr::from((Ipv4Addr::LOCALHOST, address.port())),
             false => address,
         };
-        let url = Address { host: here.to_string(), is_secure: !here.ip().is_loopback() };
-        let ca_file = url.is_secure.then(|| config.tls_dir.join("ca.pem"));
+        let is_secure = !here.ip().is_loopback() && !config.admin.allows_http;
+        let url = Address { host: here.to_string(), is_secure };
+        let ca_file = is_secure.then(|| config.tls_dir.join("ca.pem"));
         Admin { url, token_file: config.admin.token_file.clone(), ca_file }
     }
 

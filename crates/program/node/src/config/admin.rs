@@ -51,7 +51,7 @@ pub struct AdminSettings {
     /// The files of the certificate for HTTPS, if it is not the node's own.
     pub(crate) certificate: Option<CertificateFile>,
     /// Whether other machines may do without HTTPS.
-    pub(crate) allows_http: bool,
+    pub allows_http: bool,
     /// Whether backups get the private keys of certificates from this node.
     pub(crate) allows_key_export: bool,
     /// Where the audit trail is written.
