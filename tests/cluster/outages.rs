@@ -46,6 +46,11 @@ async fn an_outage_is_one_line_when_it_begins_and_one_when_it_ends() -> Result<(
 
     // The same outage goes on in another way.
     stage.origin.close();
+    eventually("the origin has closed", async || {
+        ensure!(tokio::net::TcpStream::connect(stage.origin.address).await.is_err());
+        Ok(())
+    })
+    .await?;
     ensure!(get(node.http, "/closed").await?.status == StatusCode::BAD_GATEWAY);
     let failed = value(&stage, &requests("failed")).await?;
     ensure!(failed == 2.0, "{failed}: a failed connection is tried once more");

@@ -78,7 +78,10 @@ def install(machine, flags="", directory=PROJECT, check=True):
 
 def start_origin():
     def reply(request):
-        return Reply(headers={"Cache-Control": "max-age=3600"}, body=request.path.encode())
+        headers = {"Cache-Control": "max-age=3600", "ETag": '"1"'}
+        if request.headers.get("If-None-Match") == '"1"':
+            return Reply(304, headers)
+        return Reply(headers=headers, body=request.path.encode())
 
     return ScriptedOrigin(reply, 3000).start()
 
@@ -156,14 +159,17 @@ def fill_cache(machine, url):
         raise
 
 
-def assert_hit_after_start(machine, url, origin):
-    """The first request to a new process is a hit, for which the origin is not asked."""
-
+def wait_for_disk_cache(machine):
     def is_loaded():
         status = machine.user("curl -fs http://127.0.0.1:7480/readyz", check=False)
         return status.returncode == 0 and not disk_cache(machine)["loading"]
 
     until("the node is ready, and has read its disk cache", is_loaded)
+
+
+def assert_hit_after_start(machine, url, origin):
+    """The first request to a new process is a hit, for which the origin is not asked."""
+    wait_for_disk_cache(machine)
     requests = len(origin.requests)
     response = get(machine, url)
     assert response.status == 200 and "; hit" in response.cache_status, response

@@ -363,6 +363,9 @@ def node_of_the_last_package_is_upgraded_with_its_flags(files):
 
         kit.dpkg(machine, "--install /media/shoal.deb")
         assert kit.unit_property(machine, "MainPID") != old_pid
+        kit.wait_for_disk_cache(machine)
+        confirmed = kit.get(machine, url)
+        assert "fwd-status=304" in confirmed.cache_status, confirmed
         for _ in ("after the upgrade", "after a reboot"):
             kit.assert_runs(machine, "/usr/bin/shoal", None)
             kit.assert_hit_after_start(machine, url, origin)
