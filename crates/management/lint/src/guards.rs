@@ -41,8 +41,8 @@ fn is_like_regex(path: &str) -> bool {
     let last = path.rsplit('/').next().unwrap_or(path);
     path.strip_suffix("/.*").is_some_and(|it| !it.is_empty() && !it.ends_with('*'))
         || last.ends_with('$') && last.len() > 2
-        || last == ".+"
-        || path.contains("/(") && (path.contains('|') || path.contains("%7C"))
+        || ["/.+", "(.*)", "]+", ".{", ".%7B"].iter().any(|it| path.contains(it))
+        || path.contains('(') && (path.contains('|') || path.contains("%7C"))
 }
 
 #[cfg(test)]
@@ -72,6 +72,11 @@ mod tests {
             (block("/admin/.+"), Some("rules[0].when.path")),
             (block("/(admin|staff)/*"), Some("rules[0].when.path")),
             (refuse("when.header.user-agent = 'ChatGPT-User'"), Some("rules[0].when.header")),
+            (block("/admin/(.*)"), Some("rules[0].when.path")),
+            (block("/*.(php|asp)"), Some("rules[0].when.path")),
+            (block("/*.{php,asp}"), Some("rules[0].when.path")),
+            (block("/users/[0-9]+"), Some("rules[0].when.path")),
+            (block("/dl/[Group]*"), None),
             (block("/.*"), None),
             (block("/<script*"), None),
             (block("/share/c$"), None),

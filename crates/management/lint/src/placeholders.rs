@@ -59,6 +59,7 @@ pub(crate) fn named_segment(path: &str) -> Option<&str> {
     let marks = [(":", ""), ("{", "}"), ("%7B", "%7D"), ("<", ">"), ("%3C", "%3E"), ("[", "]")];
     path.split(['/', '?']).find(|segment| {
         let name = marks.iter().find_map(|it| segment.strip_prefix(it.0)?.rsplit_once(it.1));
+        let name = name.filter(|(_, rest)| rest.is_empty() || rest.starts_with('.'));
         name.is_some_and(|it| it.0.trim_start_matches(['[', '.']).starts_with(char::is_alphabetic))
     })
 }
