@@ -186,12 +186,15 @@ async fn function_refuses_after_a_rewrite_in_each_way_and_routers_go_on() -> Res
         )
     };
     for (name, code) in [
-        ("strip", "r.uri = r.uri.slice(3);".to_owned()),
+        ("strip", "r.uri = r.uri.replace(/^.(en|de)/, '');".to_owned()),
         ("index", "r.uri += '/index.html';".to_owned()),
-        ("app", "r.uri = '/staff/app.html';".to_owned()),
+        ("app", "if (r.uri != '/login/') r.uri = '/staff/app.html';".to_owned()),
         ("deny", "return { statusCode: 401, body: '401' };".to_owned()),
         ("login", redirect("'/login/'")),
         ("login-page", "r.uri = '/login.html';".to_owned()),
+        ("strip-again", "r.uri = r.uri.replace(/^.(en|de)/, '');".to_owned()),
+        ("teaser", "r.uri = '/teaser' + r.uri;".to_owned()),
+        ("home", redirect("'/en/'")),
         ("clean", redirect("r.uri.replace('.html', '')")),
         ("language", redirect("'/en' + r.uri")),
     ] {
@@ -203,7 +206,11 @@ async fn function_refuses_after_a_rewrite_in_each_way_and_routers_go_on() -> Res
     for (default, pattern, listed, path, expected) in [
         ("index", "/staff/*", "deny", "/staff", "401"),
         ("app", "/staff/*", "login", "/", "302"),
-        ("strip", "/staff/*", "login-page", "/en/staff/a", "400"),
+        ("strip", "/staff/*", "login-page", "/en/staff/a", "/login.html"),
+        ("strip", "/staff/*", "teaser", "/en/staff/a", "/teaser/staff/a"),
+        ("strip", "/de/*", "strip-again", "/en/de/closed", "403"),
+        ("deny", "/about", "index", "/about", "/about/index.html"),
+        ("home", "/??/*", "app", "/de/settings", "/staff/app.html"),
         ("login", "/en/*", "strip", "/en/a", "302"),
         ("login", "/en/*", "strip", "/en/", "302"),
         ("app", "*.html", "clean", "/settings", "/staff/app.html"),
@@ -213,7 +220,7 @@ async fn function_refuses_after_a_rewrite_in_each_way_and_routers_go_on() -> Res
         let keys = format!(
             "[distribution.default_cache_behavior]\nfunctions.viewer_request = '{default}'\n\
              [[distribution.cache_behaviors]]\npath_pattern = '{pattern}'\n\
-             functions.viewer_request = '{listed}'"
+             functions.viewer_request = '{listed}'\n{BLOCK}\nwhen.path = '/closed'"
         );
         owner.write("shop.toml", site(&stage, "shop", &keys))?;
         owner.ok("apply shop.toml").await?;

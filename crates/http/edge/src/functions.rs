@@ -22,7 +22,7 @@ use serve::cache_status;
 use serve::{Response, World};
 use wire::exchange::internal::remove_internal;
 
-pub(crate) use guards::refusal_after_rewrite;
+pub(crate) use guards::{ambiguous, refusal_after_rewrite};
 
 use crate::refusal::Refusal;
 use crate::request::ViewerRequest;

@@ -9,7 +9,7 @@ use model::behavior::PathPattern;
 use model::origin::Plus;
 use model::{CacheBehavior, Distribution, Path, Wildcard};
 
-pub use others::{OtherBehavior, Relation, is_same_page, other_behaviors};
+pub use others::{OtherBehavior, Relation, is_file_of, is_same_page, other_behaviors};
 
 /// The index of the behavior that covers `path`; none for the default one (see
 /// [`Distribution::behavior_at`]).

@@ -51,7 +51,9 @@ mod testing;
 
 pub use access::{NoAccess, guards, is_blocked};
 pub use behalf::{Role, SharedRequest, brings_only_content};
-pub use behavior::{OtherBehavior, Relation, is_same_page, matches, other_behaviors, place};
+pub use behavior::{
+    OtherBehavior, Relation, is_file_of, is_same_page, matches, other_behaviors, place,
+};
 pub use cors::Asked;
 pub use country::{CountryConflict, CountryRow, CountryTable};
 pub use derived::derive;

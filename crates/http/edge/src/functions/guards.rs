@@ -46,10 +46,7 @@ pub(super) async fn run_all(
     let before = request.resolved.clone();
     let mut rewrites = Vec::new();
     for (name, other) in &guards {
-        let verdict = ask(edge, name, other, request, account).await;
-        request.resolved = before.clone();
-        account.note(&before);
-        match verdict? {
+        match ask(edge, name, other, request, account).await? {
             Verdict::Answers(response) => return Ok(Some(response)),
             Verdict::Rewrites(to) if may_be_refusal(other, &to) => rewrites.push(to),
             Verdict::Rewrites(_) | Verdict::Admits => {}
@@ -65,88 +62,104 @@ pub(super) async fn run_all(
     if !rewrites.is_empty() || leads_elsewhere(&before.requested_url.path, &request.resolved) {
         return Err(ambiguous());
     }
-    let earlier = Vec::from_iter(resolved.earlier_paths().cloned());
-    request.resolved = resolved.rewritten_from(&before).with_other_urls(earlier);
-    account.note(&request.resolved);
+    follow(resolved, &before, request, account);
     Ok(None)
 }
 
-/// Runs the functions of the behaviors of the path to which a function has rewritten the `viewers`.
-/// Returns the response of one that refuses.
+/// Runs the functions of the behaviors of the path to which a function has rewritten the request.
+/// Returns the response of one that refuses. A further rewrite is followed, since it may be a refusal.
 pub(crate) async fn refusal_after_rewrite(
     edge: &Arc<Edge>,
-    (behaviors, viewers): (&[OtherBehavior], &Path),
+    behaviors: &[OtherBehavior],
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
     let rewritten = request.resolved.clone();
+    let mut rewrites = Vec::new();
     for other in behaviors {
         let name = rewritten.distribution.behavior_at(other.place).request_function();
         let Some(name) = name.filter(|it| Some(*it) != rewritten.behavior().request_function())
         else {
             continue;
         };
-        let verdict = ask(edge, name, other, request, account).await;
-        request.resolved = rewritten.clone();
-        account.note(&rewritten);
-        match verdict? {
+        match ask(edge, name, other, request, account).await? {
             Verdict::Answers(mut response) => {
-                let is_redirect = response.status.is_redirection();
-                let headers = response.headers.unpacked();
-                let location = headers.get(LOCATION).and_then(|it| it.to_str().ok());
-                let is_harmless = match location.filter(|_| is_redirect) {
-                    Some(to) => leads_to_same_content(to, other, viewers, request),
-                    None => other.place.is_none() && response.status.as_u16() < 400,
-                };
-                if !is_harmless {
+                if !leads_back(edge, &mut response, &other.path, request, account).await? {
                     return Ok(Some(response));
                 }
                 account.detail = None;
             }
-            // The default behavior's function is the site's router, and a prefix or suffix keeps the page.
-            Verdict::Rewrites(to) => {
-                let keeps_page =
-                    to.requested_url.path.without_query().contains(other.path.as_str());
-                let has_parameter =
-                    adds_parameter(&rewritten.requested_url.path, &to.requested_url.path);
-                if other.place.is_some() && (!keeps_page || has_parameter) {
-                    return Err(ambiguous());
-                }
-            }
-            Verdict::Admits => {}
+            // The default behavior's function is the site's router.
+            Verdict::Rewrites(to) if other.place.is_some() => rewrites.push(to),
+            Verdict::Rewrites(_) | Verdict::Admits => {}
         }
+    }
+    match <[Resolved; 1]>::try_from(rewrites) {
+        Ok([to]) => follow(to, &rewritten, request, account),
+        Err(several) if !several.is_empty() => return Err(ambiguous()),
+        Err(_) => {}
     }
     Ok(None)
 }
 
-/// Whether the redirect of `other`'s function leads back to the `viewers` URL, or, for the default
-/// behavior, only chooses a host or a prefix such as a language.
-fn leads_to_same_content(
-    location: &str,
-    other: &OtherBehavior,
-    viewers: &Path,
-    request: &ViewerRequest,
-) -> bool {
-    let (_, authority, target) = url::split(location);
-    let Ok(to) = Path::parse(target) else { return false };
-    let is_own_host = authority.is_empty() || authority.eq_ignore_ascii_case(&request.sent.host);
-    let site = request.site();
-    let has_own_function = site.behavior_at(policy::place(site, &to)).request_function()
-        == request.behavior().request_function();
-    let keeps_path = to.without_query().ends_with(other.path.as_str())
-        && (other.path.as_str() != "/" || is_own_host && has_own_function);
-    let is_back = is_own_host && to.without_query() == viewers.without_query();
-    (is_back || other.place.is_none() && keeps_path)
-        && (to.query().is_none() || to.query() == viewers.query())
+/// Whether `response` redirects to a URL of the site that is served from `path` too, as one does that
+/// chooses a language or the canonical host.
+async fn leads_back(
+    edge: &Arc<Edge>,
+    response: &mut Response,
+    path: &Path,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<bool, Refusal> {
+    let is_redirect = response.status.is_redirection();
+    let location = response.headers.unpacked().get(LOCATION).and_then(|it| it.to_str().ok());
+    let Some((_, host, target)) = location.filter(|_| is_redirect).map(url::split) else {
+        return Ok(false);
+    };
+    let site = request.resolved.distribution.clone();
+    let is_here = host.is_empty() || host.eq_ignore_ascii_case(&request.sent.host);
+    let is_alias = site.aliases.iter().any(|it| host.eq_ignore_ascii_case(it.as_str()));
+    let query = request.resolved.requested_url.path.query();
+    let to = Path::parse(target).ok().filter(|it| it.query().is_none() || it.query() == query);
+    let Some(to) = to.filter(|_| is_here || is_alias) else { return Ok(false) };
+    if !is_here && to.without_query() == path.as_str() {
+        return Ok(true);
+    }
+    let place = policy::place(&site, &to);
+    let Some(name) = site.behavior_at(place).request_function() else { return Ok(false) };
+    let there = OtherBehavior { place, path: to.with_query(None), relation: Relation::Spelling };
+    let verdict = ask(edge, name, &there, request, account).await?;
+    Ok(matches!(verdict, Verdict::Rewrites(it) if is_same_page(&it.requested_url.path, path)))
 }
 
-fn ambiguous() -> Refusal {
+fn follow(to: Resolved, from: &Resolved, request: &mut ViewerRequest, account: &mut Account) {
+    let earlier = Vec::from_iter(to.earlier_paths().cloned());
+    request.resolved = to.rewritten_from(from).with_other_urls(earlier);
+    account.note(&request.resolved);
+}
+
+pub(crate) fn ambiguous() -> Refusal {
     let reason = "this path has several readings, which functions send to different places";
     RuleAnswer::new(StatusCode::BAD_REQUEST, "ambiguous-path", reason).into()
 }
 
-/// Follows the redirects that only correct the URL, since the function may check the viewer there.
+/// Runs the function `name` on the path of `other`, and leaves the request's URL as it is.
 async fn ask(
+    edge: &Arc<Edge>,
+    name: &DefinitionName,
+    other: &OtherBehavior,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Verdict, Refusal> {
+    let before = request.resolved.clone();
+    let verdict = run_corrected(edge, name, other, request, account).await;
+    account.note(&before);
+    request.resolved = before;
+    verdict
+}
+
+/// Follows the redirects that only correct the URL, since the function may check the viewer there.
+async fn run_corrected(
     edge: &Arc<Edge>,
     name: &DefinitionName,
     other: &OtherBehavior,

@@ -14,6 +14,9 @@ use crate::functions;
 use crate::request::ViewerRequest;
 use crate::rules::{self, Rules};
 
+/// Rewrites by functions in a row.
+const REWRITES_MAX: usize = 3;
+
 /// A request as it was before its credentials were removed.
 pub(super) struct BeforeFunction {
     headers: RequestHeaders,
@@ -33,9 +36,13 @@ pub(super) fn remember(cx: &mut Context<'_>) -> Flow {
 
 /// Whether the request is now for another file that the site serves under its own path too.
 pub(super) fn is_due(cx: &mut Context<'_>) -> bool {
-    let Some(before) = &cx.progress.before_function else { return false };
-    let Resolved { distribution: site, requested_url, .. } = &cx.request.resolved;
-    let [now, asked] = [requested_url, &before.resolved.requested_url].map(|it| &it.path);
+    let before = cx.progress.before_function.as_ref();
+    before.is_some_and(|it| is_other_file(cx.request, &it.resolved))
+}
+
+fn is_other_file(request: &ViewerRequest, before: &Resolved) -> bool {
+    let Resolved { distribution: site, requested_url, .. } = &request.resolved;
+    let [now, asked] = [requested_url, &before.requested_url].map(|it| &it.path);
     let added = now.without_query().strip_prefix(asked.without_query());
     // The guards of a directory include those of its index file.
     if added == Some("") || added == Some("index.html") && asked.without_query().ends_with('/') {
@@ -44,7 +51,7 @@ pub(super) fn is_due(cx: &mut Context<'_>) -> bool {
     let servers = |behavior| site.origins_of(behavior).flat_map(Origin::servers);
     let own = site.behavior_at(policy::place(site, now));
     site.rules.iter().any(|rule| rule.origin.is_some())
-        || servers(own).any(|it| servers(cx.request.behavior()).any(|other| other == it))
+        || servers(own).any(|it| servers(request.behavior()).any(|other| other == it))
 }
 
 /// Needs the I/O of the rules.
@@ -55,7 +62,7 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
         let changed = mem::replace(&mut cx.request.headers, before.headers);
         // A redirect to HTTPS is for the viewer's URL.
         cx.account.note_path(&before.resolved);
-        let verdict = admit(cx, &before.resolved).await;
+        let verdict = admit_all(cx, before.resolved).await;
         let sent = mem::replace(&mut cx.request.headers, changed);
         verdict?;
         cx.account.note_path(&cx.request.resolved);
@@ -73,9 +80,27 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     check.boxed()
 }
 
+/// The function of the new path may rewrite it again.
+async fn admit_all(cx: &mut Context<'_>, mut before: Resolved) -> Flow {
+    for _ in 0..REWRITES_MAX {
+        let checked = cx.request.resolved.clone();
+        admit(cx, &before).await?;
+        if !is_other_file(cx.request, &checked) {
+            return Flow::Continue(());
+        }
+        before = checked;
+    }
+    actions::check(Err(functions::ambiguous()))
+}
+
 async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
+    let (site, now) = (cx.request.site(), &cx.request.resolved.requested_url.path);
+    // A behavior that is listed for a page is an exception to the default one, also for its file.
+    let is_exception = before.place().is_some()
+        && policy::place(site, now).is_none()
+        && policy::is_file_of(now, &before.requested_url.path);
     // In CloudFront, only the behavior of the viewer's path counts.
-    let has_behaviors = !cx.request.site().cloudfront_statuses;
+    let has_behaviors = !site.cloudfront_statuses && !is_exception;
     let behaviors = if has_behaviors { behaviors_of_path(&cx.request.resolved) } else { vec![] };
     // A default behavior that refuses all may only be meant for the paths that viewers send.
     cx.request.other_behaviors.extend(behaviors.iter().filter(|it| it.place.is_some()).cloned());
@@ -95,8 +120,8 @@ async fn admit(cx: &mut Context<'_>, before: &Resolved) -> Flow {
         actions::signature(cx)?;
     }
     actions::fixed_response(cx)?;
-    let new = (&*behaviors, &before.requested_url.path);
-    let answer = functions::refusal_after_rewrite(cx.edge, new, cx.request, cx.account).await;
+    let answer =
+        functions::refusal_after_rewrite(cx.edge, &behaviors, cx.request, cx.account).await;
     actions::after_function(cx, answer)
 }
 

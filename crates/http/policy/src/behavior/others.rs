@@ -109,10 +109,7 @@ impl OtherBehavior {
         let to = Path::parse(target).ok()?;
         let is_same = match self.relation {
             Relation::Similar | Relation::IndexFile => is_same_page(&to, &self.path),
-            Relation::AfterFunction => {
-                is_same_page(&to, &self.path)
-                    || self.path.as_str().strip_suffix(".html") == Some(to.without_query())
-            }
+            Relation::AfterFunction => is_file_of(&self.path, &to),
             Relation::Spelling | Relation::BeforeRewrite => false,
         };
         let is_correction = is_same
@@ -129,6 +126,12 @@ pub fn is_same_page(one: &Path, other: &Path) -> bool {
         path.strip_suffix(INDEX_FILE).unwrap_or(&path).trim_end_matches('/').to_owned()
     };
     page(one) == page(other)
+}
+
+/// Whether `file` is the same page as `path`, or only adds `.html`.
+pub fn is_file_of(file: &Path, path: &Path) -> bool {
+    is_same_page(file, path)
+        || file.without_query().strip_suffix(".html") == Some(path.without_query())
 }
 
 struct Found<'a> {
