@@ -35,11 +35,13 @@ def serve(port):
             "django.contrib.auth.middleware.AuthenticationMiddleware",
             "django.contrib.messages.middleware.MessageMiddleware",
         ],
-        TEMPLATES=[{
-            "BACKEND": "django.template.backends.django.DjangoTemplates",
-            "APP_DIRS": True,
-            "OPTIONS": {"context_processors": processors},
-        }],
+        TEMPLATES=[
+            {
+                "BACKEND": "django.template.backends.django.DjangoTemplates",
+                "APP_DIRS": True,
+                "OPTIONS": {"context_processors": processors},
+            }
+        ],
         DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "site.db"}},
         PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"],
         CORS_ALLOWED_ORIGINS=FRIENDS,
@@ -111,11 +113,16 @@ def use_api(url):
         assert allowed == (origin if origin in FRIENDS else None), (origin, prices.headers)
 
     account = f"{url}/api/account"
-    preflight = kit.expect(requests.options(account, headers={
-        "Origin": FRIENDS[0],
-        "Access-Control-Request-Method": "GET",
-        "Access-Control-Request-Headers": "x-api-key",
-    }))
+    preflight = kit.expect(
+        requests.options(
+            account,
+            headers={
+                "Origin": FRIENDS[0],
+                "Access-Control-Request-Method": "GET",
+                "Access-Control-Request-Headers": "x-api-key",
+            },
+        )
+    )
     assert preflight.headers["Access-Control-Allow-Headers"] == "x-api-key", preflight.headers
     for key in ["first", "second", None, "first"]:
         answer = requests.get(account, headers={"Origin": FRIENDS[0], "X-Api-Key": key})

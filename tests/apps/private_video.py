@@ -24,12 +24,15 @@ def serve(port):
     subprocess.run([*FFMPEG, *source, *encoding, "video.mov"], check=True)
     private = f"alias {Path.cwd()}/; add_header Cache-Control private;"
     members = "if ($cookie_session != alice) { return 403; }"
-    kit.nginx(port, f"""
+    kit.nginx(
+        port,
+        f"""
         location /members/ {{ {private} {members} }}
         location /no-etag/ {{ {private} {members} etag off; }}
         location /signed/ {{ {private} if ($arg_token != alice) {{ return 403; }} }}
         location = /status {{ stub_status; access_log off; }}
-    """)
+    """,
+    )
 
 
 def frame(source, second, options=()):

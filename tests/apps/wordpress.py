@@ -63,11 +63,19 @@ def serve(port, address="127.0.0.1"):
     Path("wordpress/wp-content/mu-plugins").mkdir()
     Path("wordpress/wp-content/mu-plugins/test.php").write_text(OFFLINE + NO_RATE_LIMIT)
     Path("database/wordpress").mkdir(parents=True)
-    subprocess.Popen([
-        kit.program("mariadbd"), "--no-defaults", f"--user={getpass.getuser()}",
-        f"--datadir={here}/database", f"--socket={here}/mariadb.sock", "--skip-networking",
-        "--skip-grant-tables", "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0",
-    ])
+    subprocess.Popen(
+        [
+            kit.program("mariadbd"),
+            "--no-defaults",
+            f"--user={getpass.getuser()}",
+            f"--datadir={here}/database",
+            f"--socket={here}/mariadb.sock",
+            "--skip-networking",
+            "--skip-grant-tables",
+            "--innodb-log-file-size=8M",
+            "--innodb-flush-log-at-trx-commit=0",
+        ]
+    )
     kit.until("mariadb.sock", Path("mariadb.sock").exists)
     kit.php(port, here / "wordpress", address)
 
@@ -192,9 +200,10 @@ def open_site_editor(browser):
     """It loads templates and posts by GETs with `X-WP-Nonce`."""
     browser.open("/wp-admin/site-editor.php")
     canvas = "document.querySelector('iframe[name=editor-canvas]')?.contentDocument?.body"
-    browser.until("posts in the Site Editor", lambda: "sprat" in (
-        browser.script(f"return {canvas}?.textContent") or ""
-    ))
+    browser.until(
+        "posts in the Site Editor",
+        lambda: "sprat" in (browser.script(f"return {canvas}?.textContent") or ""),
+    )
 
 
 def comment(browser, post, text, **fields):
