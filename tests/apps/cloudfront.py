@@ -24,6 +24,8 @@ def visit(selection, *arguments):
         importlib.import_module(f"cloudfront_{prefix.partition('.')[0]}")
         assert any(name.startswith(prefix) for name in CHECKS), f"no check begins with {prefix}"
     mesh = Mesh(*arguments)
+    # The checks put guards before its origin, and then it answers only for its own domains.
+    mesh.apply("aliases = ['127.0.0.1']")
     os.environ.update(
         AWS_EC2_METADATA_DISABLED="true",
         # A client that is given no endpoint stays on loopback.

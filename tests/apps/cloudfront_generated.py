@@ -217,4 +217,4 @@ def accepted_distributions_are_read_in_both_views_and_nodes_still_serve(mesh):
     """Needs the checks above."""
     listed(mesh.api, "ListDistributions", PAGE_SIZE)
     mesh.run("get", "distributions")
-    equal(mesh.get("/alive", {"Host": "unclaimed.example"}).status, 200)
+    equal(mesh.get("/alive").status, 200)

@@ -92,6 +92,12 @@ def exported_distribution_is_imported_and_serves(mesh):
     mesh.run("apply", "-f", "moved.toml")
 
     site = Site(mesh, "moved", host)
+    # A rule stands in for the WAF, until its owner has replaced that.
+    equal(site.get("/").status, 403)
+    Path("moved.toml").write_text(
+        imported.stdout.replace("block = true", "block = true\nmode = 'off'")
+    )
+    mesh.run("apply", "-f", "moved.toml")
     first = site.get("/?v=1&from=mail&other=1")
     equal(first.seen["target"], "/home.html?v=1&from=mail")
     equal(first.headers["x-team"], "fish")

@@ -360,7 +360,7 @@ def rights(day, browser):
 
 def text_stays_text(day, browser):
     Path("shop.toml").write_text(SHOP.format(origin=day.mesh.origin).replace("admin/*", MARKUP))
-    day.mesh.shoal("apply", "-f", "shop.toml")
+    day.mesh.shoal("apply", "-f", "shop.toml", "--yes")
     browser.go(HISTORY, MARKUP)
     assert not browser.js("return document.querySelector('main img')")
     inject = "try { document.body.innerHTML = '<b>' } catch (error) { return error.message }"

@@ -100,6 +100,10 @@ def search():
     first, second = mesh(2, ORIGIN)
     rule = '[[site.rules]]\nwhen.path = "/%s"\nblock = true\n'
     first.apply(SHOP + 'logging.format = "json"\n' + rule % "admin")
+    # That rule guards the origin, so the first site now needs a domain.
+    first.apply(
+        SHOP.replace('"shop"', '"site"').replace('"shop.example"', '"localhost", "127.0.0.1"')
+    )
     secrets = {"Cookie": "a=SECRET", "Referer": "https://news.example/SECRET", "User-Agent": "=1+1"}
     blocked = second.get("/admin?key=SECRET", Host="shop.example", **secrets)
     refused = blocked.headers["Shoal-Request-Id"]

@@ -200,7 +200,8 @@ def failing_issuers(mesh, token):
         (f"http://{mesh.origin}/page", "no JWKS"),
     ]:
         settings = f'algorithm = "RS256", jwks_url = "{url}?secret", audience = "shop"'
-        mesh.apply(f"rules.jwt = {{ {settings} }}")
+        issuer = jwt.decode(token, options={"verify_signature": False})["iss"]
+        mesh.apply(f"rules.jwt = {{ {settings}, issuer = '{issuer}' }}")
         assert mesh.get("/", {"Authorization": f"Bearer {token}"}).status == 503
         troubles = [it["what"] for it in json.loads(mesh.shoal("top", "--json"))["troubles"]]
         assert any(f"{url}: " in it and cause in it for it in troubles), troubles

@@ -16,6 +16,8 @@ ADDRESSES = 25_000
 
 SITE = """
 aliases = ["shop.example", "www.shop.example", "127.0.0.1"]
+# The origin echoes the cookie that chooses a variant, so no comparison would find its pages equal.
+default_cache_behavior.cache_policy.share_if_public = true
 
 [[distribution.rules]]
 when = { host = "www.shop.example" }

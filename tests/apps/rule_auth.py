@@ -75,7 +75,7 @@ def passwords(mesh):
 def tokens(mesh):
     first, second = (rsa.generate_private_key(65537, 2048) for _ in range(2))
     curve, edwards = ec.generate_private_key(ec.SECP256R1()), ed25519.Ed25519PrivateKey.generate()
-    jwks = f'jwks_url = "http://{mesh.origin}/jwks.json"'
+    jwks = f'jwks_url = "http://{mesh.origin}/jwks.json", issuer = "sso"'
     cases = [
         ("HS256", SECRET, SECRET[::-1], 'secret_file = "secret"'),
         ("RS256", first, second, 'key_file = "rsa.pem"'),
@@ -100,7 +100,7 @@ def tokens(mesh):
     mesh.apply("".join(rule.format(name, source) for name, *_, source in cases))
 
     def get(name, key, algorithm, **changes):
-        claims = {"sub": "ann", "aud": "shop", "exp": time.time() + 600} | changes
+        claims = {"sub": "ann", "iss": "sso", "aud": "shop", "exp": time.time() + 600} | changes
         token = jwt.encode(claims, key, algorithm, {"kid": name})
         return mesh.get(f"/{name}", {"Authorization": f"Bearer {token}", "X-User": "root"})
 
