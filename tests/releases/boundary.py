@@ -91,6 +91,7 @@ def node_of_an_older_protocol_is_refused_with_the_remedy(new, old):
         joining = mesh.add("new", f"--seed={pinned.peers}", tiers="edge")
         ended = mesh.run(*joining.arguments())
         assert ended.returncode == 1 and REFUSAL in ended.stderr, ended
+        mesh.nodes.remove(joining)
 
         seeds = [f"--seed={it.peers}" for it in (pinned, first)]
         mesh.add("other", *seeds, tiers="edge").start().leased()
