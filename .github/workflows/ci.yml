@@ -19,7 +19,7 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The testbed makes network namespaces, loop devices and containers of its own.
       options: --privileged --init --shm-size 1g
       volumes:
