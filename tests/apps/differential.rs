@@ -16,7 +16,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, ensure};
 use futures_util::{StreamExt, stream};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::cluster::connector::{self, Connector};
 use crate::cluster::stage;

@@ -10,7 +10,7 @@ const DEPENDENCY_TABLES: [&str; 3] = ["dependencies", "dev-dependencies", "build
 /// The simulator replaces two functions of libc, so it denies `unsafe_code` instead of forbidding
 /// it. Cargo cannot override one inherited lint, so it has a copy of all.
 const SIM: &str = "crates/testing/sim/Cargo.toml";
-/// The same, to export jemalloc's settings as a symbol.
+/// The same, to export jemalloc's settings as a symbol, and to change one.
 const ALLOCATOR: &str = "crates/program/allocator/Cargo.toml";
 
 #[test]

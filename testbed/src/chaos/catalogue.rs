@@ -1,7 +1,7 @@
 //! The pages that viewers request in a chaos run, and which of them each scope of a purge covers.
 
 use manage::view::InvalidationRequest;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 

@@ -8,7 +8,7 @@ use clap::builder::PossibleValuesParser;
 use local::look;
 use model::NodeName;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde::{Deserialize, Serialize};
 use terminal::output;
 use tokio::task::JoinSet;

@@ -9,7 +9,7 @@ use anyhow::Context;
 use model::NodeName;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::{self, Pace};

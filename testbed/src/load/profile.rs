@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// A typical exponent for the web.
 const ZIPF: f64 = 0.9;

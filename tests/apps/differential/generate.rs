@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
-use rand::{Rng, RngCore};
+use rand::{Rng, RngExt};
 
 use super::message::{Headers, Request, Response};
 use super::origin::Resource;

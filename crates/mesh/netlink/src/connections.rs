@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use libc::NETLINK_SOCK_DIAG;
 use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST};
 use netlink_packet_sock_diag::SockDiagMessage;
 use netlink_packet_sock_diag::constants::{AF_INET, AF_INET6, IPPROTO_TCP};
@@ -9,7 +10,6 @@ use netlink_packet_sock_diag::inet::nlas::Nla;
 use netlink_packet_sock_diag::inet::{
     ExtensionFlags, InetRequest, InetResponse, SocketId, StateFlags,
 };
-use netlink_sys::protocols::NETLINK_SOCK_DIAG;
 
 use crate::exchange::{NetlinkError, ask};
 

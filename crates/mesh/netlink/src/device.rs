@@ -7,8 +7,8 @@ use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use libc::NETLINK_ROUTE;
 use netlink_packet_core::{NLM_F_ACK, NLM_F_CREATE, NLM_F_REPLACE, NLM_F_REQUEST};
-use netlink_sys::protocols::NETLINK_ROUTE;
 use rustix::net::{AddressFamily, SocketType, netdevice, socket};
 use tokio_tun::Tun;
 

@@ -24,7 +24,7 @@ pub enum NetlinkError {
 
 /// Sends `message`, and passes each answer to `hear`.
 pub(crate) fn ask<M>(
-    protocol: isize,
+    protocol: i32,
     flags: u16,
     message: M,
     mut hear: impl FnMut(M),
@@ -32,7 +32,7 @@ pub(crate) fn ask<M>(
 where
     M: NetlinkSerializable + NetlinkDeserializable + Debug,
 {
-    let mut socket = Socket::new(protocol)?;
+    let socket = Socket::new(protocol)?;
     socket.bind_auto()?;
     socket.connect(&SocketAddr::new(0, 0))?;
     let mut header = NetlinkHeader::default();

@@ -1,8 +1,10 @@
 //! jemalloc with its settings. They are a symbol of the program, so that every way to build it gets
 //! them: `cargo install --git` reads no `.cargo/config.toml`.
 
+mod decay;
 mod glibc;
 
+pub use decay::{give_back, replace_decay_ms};
 pub use tikv_jemallocator::Jemalloc;
 
 /// No page is added to each block of a body. A thread keeps what it has freed for some hundred

@@ -99,15 +99,18 @@ macro_rules! label {
 
 label!(
     /// The name of a node in certificates, logs and `Via`.
-    NodeName, "node name"
+    NodeName,
+    "node name"
 );
 label!(
     /// A region: its nodes are close to each other in the network.
-    Region, "region"
+    Region,
+    "region"
 );
 label!(
     /// The name of a site in commands and purges: one DNS label.
-    DistributionName, "site name"
+    DistributionName,
+    "site name"
 );
 
 #[cfg(test)]

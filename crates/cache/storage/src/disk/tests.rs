@@ -12,7 +12,7 @@ use model::CacheKey;
 use model::limits::{BLOCK_BYTES, SLICE_BYTES};
 use ports::Ownership::{self, Duplicate, Owned};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::device::{CacheFile, Device, Wait};
 use super::format::{Layout, NoCache, print};

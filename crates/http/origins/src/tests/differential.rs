@@ -13,7 +13,7 @@ use http_core::scan::Scan;
 use hyper_util::rt::TokioIo;
 use ports::Origins;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::Outbound;

@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
+use allocator::give_back;
 use offload::spawn_blocking;
-use tikv_jemalloc_ctl::{Access, AsName, Error, arenas};
 
 /// How often the node looks at its memory.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -31,19 +31,6 @@ fn resident_mib() -> Option<f64> {
     Some(line.split_whitespace().next()?.parse::<f64>().ok()? / 1024.0)
 }
 
-/// Gives all freed pages back to the system. jemalloc skips an arena that its background thread is
-/// purging just then; the next call gets that one.
-fn give_back() -> Result<(), Error> {
-    for arena in 0..arenas::narenas::read()? {
-        let setting = format!("arena.{arena}.dirty_decay_ms\0");
-        // An arena that no thread has used has no settings.
-        let Ok(usual): Result<isize, _> = setting.name().read() else { continue };
-        setting.name().write(0_isize)?;
-        setting.name().write(usual)?;
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use std::hint::black_box;
@@ -54,7 +41,7 @@ mod tests {
     const ALONE: &str = "TEST_RUNS_ALONE";
 
     #[global_allocator]
-    static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+    static ALLOCATOR: allocator::Jemalloc = allocator::Jemalloc;
 
     #[test]
     fn freed_memory_goes_back_at_once_and_later_as_slowly_as_before() {
@@ -74,6 +61,6 @@ mod tests {
         give_back().unwrap();
         let left = resident_mib().unwrap();
         assert!(left < full - 128.0, "{left} MiB of {full}");
-        assert_eq!("arena.0.dirty_decay_ms\0".name().read(), Ok(10_000_isize));
+        assert_eq!(allocator::replace_decay_ms(0, 0), Ok(10_000));
     }
 }
