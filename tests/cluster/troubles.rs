@@ -48,7 +48,7 @@ fn visit(door: SocketAddr, viewers: usize, pace: Duration, tasks: &mut JoinSet<(
     for viewer in 0..viewers {
         tasks.spawn(async move {
             let mut clock = interval(pace);
-            for at in 0_u64.. {
+            for at in 0..=u64::MAX {
                 clock.tick().await;
                 // What is slow or fails is what this is about.
                 drop(get(door, &format!("/{door}/{viewer}/{at}")).await);

@@ -90,7 +90,7 @@ fn victims(scene: &Scene) -> Vec<(&'static str, String)> {
         ("an edge", last(&Place::is_edge).filter(|_| several)),
         ("a regional", regional),
         ("a shield", shield),
-        ("the leader", Some("leader".to_owned()).filter(|_| scene.nodes.len() > 2)),
+        ("the leader", (scene.nodes.len() > 2).then(|| "leader".to_owned())),
         ("a region", region.filter(|_| regions.len() > 1)),
     ]
     .into_iter()

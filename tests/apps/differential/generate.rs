@@ -116,7 +116,7 @@ pub(super) fn case(rng: &mut StdRng, situation: Situation, version: Version, hos
     let mut headers = headers(rng, REQUEST_HEADERS);
     if rng.random_bool(0.4) {
         let count = rng.random_range(1..4);
-        let cookies: Vec<&str> = COOKIES.choose_multiple(rng, count).copied().collect();
+        let cookies: Vec<&str> = COOKIES.sample(rng, count).copied().collect();
         headers.add("Cookie", cookies.join("; "));
     }
     add_conditions(rng, &mut headers);

@@ -50,7 +50,7 @@ pub fn check(input: &[u8]) {
 fn check_damage(input: &[u8]) {
     let Some((&[mode, erased, first], changes)) = input.split_first_chunk() else { return };
     let (mut image, is_forged) = (VALID.clone(), mode % 2 == 1);
-    for mut change in changes.chunks_exact(10) {
+    for mut change in changes.as_chunks::<10>().0.iter().map(|it| &it[..]) {
         let at = usize::from(change.get_u16_le()) * 8 % DISK_BYTES;
         image[at..at + 8].copy_from_slice(change);
         if is_forged {

@@ -93,7 +93,7 @@ impl Stamp {
     const NUMBER: u32 = 15;
 
     fn update(&self, how: impl Fn(u32) -> Option<u32>) -> Option<u32> {
-        self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, how).ok()
+        self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, how).ok()
     }
 
     /// Raises the time to `moment`, rounded up to a full second.

@@ -68,7 +68,6 @@ pub(crate) async fn obtain(
 }
 
 /// The result of one look-up that waits for nothing.
-#[expect(clippy::large_enum_variant, reason = "one is made for each request, and never kept")]
 pub enum Probe {
     /// A copy may be served as it is.
     Hit(Representation),

@@ -160,7 +160,7 @@ impl<V: Weigh> Memory<V> {
 
     /// Notes a hit of `value`. Returns a mirror to be filled, if it gets one now.
     pub(crate) fn mirror(&self, key: &CacheKey, value: &Arc<V>) -> Option<Arc<Mirror>> {
-        let body = Some(value.lent_body()).filter(|_| value.hits() == HITS_MAX)?;
+        let body = (value.hits() == HITS_MAX).then(|| value.lent_body())?;
         let mirror = self.mirrors.offer(body, value.read_at(), self.bytes_max() / MIRRORS_SHARE)?;
         for shard in &self.shards {
             let evicted = lock(shard).shrink(&self.table, self.room());

@@ -279,7 +279,7 @@ impl Seat {
             doing if doing & RESTS != 0 => Some(1),
             answers => Some(answers + 1),
         };
-        self.doing.fetch_update(AcqRel, Acquire, begin).is_ok()
+        self.doing.try_update(AcqRel, Acquire, begin).is_ok()
     }
 
     /// Records the end of a response.
@@ -289,7 +289,7 @@ impl Seat {
             1 => Some(RESTS | self.now()),
             answers => Some(answers - 1),
         };
-        let _ = self.doing.fetch_update(AcqRel, Acquire, end);
+        let _ = self.doing.try_update(AcqRel, Acquire, end);
     }
 
     /// Closes the connection if its activity is still `doing`.

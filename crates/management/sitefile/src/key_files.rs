@@ -35,8 +35,9 @@ fn tsig(text: &str) -> Result<String, String> {
     let words = text.split(|it: char| it.is_whitespace() || ";{}\"':".contains(it));
     let words = Vec::from_iter(words.filter(|it| !["", "-"].contains(it)));
     let pairs = words.strip_prefix(&["key"]).filter(|it| it.len() == 6).unwrap_or(&words);
-    let value =
-        |keys: &[&str]| pairs.chunks_exact(2).find(|it| keys.contains(&it[0])).map(|it| it[1]);
+    let value = |keys: &[&str]| {
+        pairs.as_chunks::<2>().0.iter().find(|it| keys.contains(&it[0])).map(|it| it[1])
+    };
     match (value(&["algorithm"]), value(&["key", "id"]), value(&["secret"])) {
         (Some(algorithm), Some(name), Some(secret)) if pairs.len() == 6 => {
             Ok(format!("{}:{name}:{secret}", algorithm.to_ascii_lowercase()))

@@ -41,7 +41,7 @@ pub fn upkeep(
 async fn publish(node: Node, count: impl Fn(&mut Facts) + Send) {
     let Node { group, gossip, follow, .. } = node;
     let mut facts = Facts::default();
-    for round in 0_u32.. {
+    for round in 0..=u32::MAX {
         let role = group.role();
         facts.applied = follow.replica.applied();
         facts.votes = role.voter;

@@ -179,7 +179,7 @@ impl follow::Members for Neighbours {
         let liveness = self.lock();
         let peer = |member: &Member| {
             let heard = heard.get(&member.name);
-            let own = Some(&own).filter(|_| member.name == *self.gossip.name());
+            let own = (member.name == *self.gossip.name()).then_some(&own);
             let facts = own.or(heard.map(|heard| &heard.facts));
             Peer {
                 name: member.name.clone(),

@@ -42,6 +42,6 @@ impl ServerError {
     /// Counts one more fetch of the waiters, and returns whether they may start it.
     pub(crate) fn take_retry(&self) -> bool {
         let less = |left: usize| left.checked_sub(1);
-        self.retries.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less).is_ok()
+        self.retries.try_update(Ordering::Relaxed, Ordering::Relaxed, less).is_ok()
     }
 }

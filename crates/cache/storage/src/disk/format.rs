@@ -41,8 +41,8 @@ type Words = [u64; 7];
 /// A block with these words and their checksum.
 fn block(words: Words) -> [u8; BLOCK as usize] {
     let mut block = [0; BLOCK as usize];
-    for (place, word) in block.chunks_exact_mut(8).zip(words) {
-        place.copy_from_slice(&word.to_le_bytes());
+    for (place, word) in block.as_chunks_mut().0.iter_mut().zip(words) {
+        *place = word.to_le_bytes();
     }
     let sum = XxHash3_64::oneshot(&block[..56]);
     block[56..].copy_from_slice(&sum.to_le_bytes());
@@ -226,7 +226,7 @@ impl Row {
                 ownership: if place < DUPLICATE { Ownership::Owned } else { Ownership::Duplicate },
             }
         };
-        let rows = bytes.chunks_exact(Row::BYTES as usize).map(row);
+        let rows = bytes.as_chunks::<{ Row::BYTES as usize }>().0.iter().map(|it| row(it));
         (XxHash3_64::oneshot(bytes) == sum).then(|| rows.collect())
     }
 }

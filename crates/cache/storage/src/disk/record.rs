@@ -148,7 +148,7 @@ impl Start {
 
     /// `pieces`, if they are its slice `number`.
     pub(crate) fn checked(&self, id: u64, number: u64, pieces: Vec<Bytes>) -> Option<Vec<Bytes>> {
-        let expected = self.sums.chunks_exact(SUM_BYTES).nth(number as usize)?.get_u64_le();
+        let expected = u64::from_le_bytes(*self.sums.as_chunks().0.get(number as usize)?);
         (sum(id, &pieces) == expected).then_some(pieces)
     }
 }

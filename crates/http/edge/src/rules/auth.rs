@@ -178,7 +178,6 @@ fn is_signed(edge: &Edge, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> boo
     edge.signatures.has(&mark) || verifies().then(|| edge.signatures.remember(&mark)).is_some()
 }
 
-#[expect(clippy::result_large_err, reason = "the other methods return the same")]
 fn by_certificate(
     world: &World,
     request: Request<'_>,

@@ -82,7 +82,7 @@ pub(super) fn hold(
     if let Some(rewritten) = paths.rewritten {
         let is_before = index < rewritten.index;
         let changes_headers = rule.request_headers.is_some() || rule.response_headers.is_some();
-        check.served = Some(&rewritten.served).filter(|_| !(is_before && changes_headers));
+        check.served = (!(is_before && changes_headers)).then_some(&rewritten.served);
         // A block above a rewrite to a blocked place makes that place internal, as in nginx.
         check.named = rewritten
             .named

@@ -57,7 +57,7 @@ impl Load {
 }
 
 async fn visit(edge: SocketAddr, name: String, seen: Arc<Mutex<Seen>>) {
-    for turn in 0u64.. {
+    for turn in 0..=u64::MAX {
         let path = match turn % 5 {
             0 => format!("/load/{name}/{turn}?bytes=20000"),
             warm => format!("/load/warm/{warm}?bytes=20000"),

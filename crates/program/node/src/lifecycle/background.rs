@@ -224,7 +224,7 @@ async fn sweep_disks(world: Arc<World>, store: Arc<Store>) {
         tokio::time::sleep(DISK_SWEEP - SWEEP).await;
         let state = state_to_sweep_by(&world).await;
         let applied = state.applied();
-        let mut next = Some((0, 0)).filter(|_| applied != swept_at);
+        let mut next = (applied != swept_at).then_some((0, 0));
         while let Some(part) = next {
             let state = state.clone();
             let store = store.clone();

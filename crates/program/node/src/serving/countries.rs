@@ -41,6 +41,7 @@ struct Edition {
 }
 
 #[derive(Default)]
+#[expect(clippy::large_enum_variant, reason = "a node has one")]
 enum Table {
     #[default]
     Missing,

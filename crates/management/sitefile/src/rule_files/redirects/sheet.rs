@@ -153,9 +153,7 @@ fn delimiter(text: &str) -> u8 {
         cells.iter().skip(1).any(is_url) || !cells.iter().any(is_url) && columns(&cells).is_some()
     };
     let mut lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
-    lines
-        .find_map(|line| [b'\t', b',', b';'].into_iter().find(|it| separates(line, *it)))
-        .unwrap_or(b',')
+    lines.find_map(|line| b"\t,;".iter().copied().find(|it| separates(line, *it))).unwrap_or(b',')
 }
 
 /// The columns, if `row` is a header.
