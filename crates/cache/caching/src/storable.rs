@@ -30,7 +30,7 @@ pub struct Terms {
     pub stale_if_error: Option<Duration>,
     /// It may be served stale only within the two windows above, whatever a viewer accepts.
     /// `must-revalidate` and `proxy-revalidate` close both windows; `s-maxage` leaves those that
-    /// the origin states with it.
+    /// the origin states with it, and the site's own for errors.
     pub must_revalidate: bool,
     /// It must be revalidated every time, even when it is fresh.
     pub no_cache: bool,
@@ -62,24 +62,24 @@ impl Terms {
 
     fn new(control: &CacheControl, lifetime: Duration, policy: &CachePolicy) -> Terms {
         // RFC 9111 §5.2.2.10: s-maxage implies proxy-revalidate, and so forbids stale responses
-        // (§4.2.4), whatever the policy says. A window that the origin states with s-maxage is an
-        // extension that modifies it (§5.2.3); with the other three directives it would contradict
-        // them.
+        // (§4.2.4). A window that the origin states with s-maxage is an extension that modifies it
+        // (§5.2.3), and so is one that the site names for errors; with the other three directives
+        // it would contradict them.
         let no_windows = control.no_cache || control.must_revalidate || control.proxy_revalidate;
         let room = policy.max_ttl().saturating_sub(lifetime);
         // The policy's windows apply where the origin states none.
         let window = |given: Option<Seconds>, by_policy: Duration| {
-            let by_policy =
-                Some(by_policy).filter(|length| !length.is_zero() && control.s_maxage.is_none());
+            let by_policy = Some(by_policy).filter(|length| !length.is_zero());
             let length = given.map(Seconds::duration).or(by_policy);
             length.filter(|_| !no_windows).map(|length| length.min(room))
         };
+        let while_revalidating = match control.s_maxage {
+            Some(_) => Duration::ZERO,
+            None => policy.stale_while_revalidate(),
+        };
         Terms {
             lifetime,
-            stale_while_revalidate: window(
-                control.stale_while_revalidate,
-                policy.stale_while_revalidate(),
-            ),
+            stale_while_revalidate: window(control.stale_while_revalidate, while_revalidating),
             stale_if_error: window(control.stale_if_error, policy.stale_if_error()),
             must_revalidate: control.must_revalidate
                 || control.proxy_revalidate
@@ -574,7 +574,7 @@ mod tests {
         for (directives, revalidate, error) in [
             ("max-age=60", Some(7), Some(9)),
             // RFC 9111 §5.2.2.10: it implies proxy-revalidate.
-            ("s-maxage=60", None, None),
+            ("s-maxage=60", None, Some(9)),
             ("s-maxage=60, stale-if-error=3", None, Some(3)),
             ("max-age=60, stale-if-error=0", Some(7), Some(0)),
             ("max-age=60, stale-while-revalidate=3", Some(3), Some(9)),

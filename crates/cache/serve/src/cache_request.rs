@@ -256,6 +256,15 @@ impl CacheRequest {
         }
     }
 
+    /// Whether the response with `head` is a dynamic one, which is stored only because the site wants
+    /// a copy for the time when the origin fails. Otherwise it answers just its own request.
+    pub(crate) fn is_fallback(&self, head: &Head) -> bool {
+        let is_dynamic = |it: Terms| it.lifetime.is_zero() && it.stale_while_revalidate.is_none();
+        self.behavior().cache_policy.stale_if_error_seconds > 0
+            && caching::Validators::of(&head.headers).is_none()
+            && self.anonymous_terms(head).is_ok_and(is_dynamic)
+    }
+
     /// Whether purges in `state` cover content that reflects `as_of`.
     pub(crate) fn purge_status(
         &self,

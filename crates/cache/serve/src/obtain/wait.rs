@@ -81,6 +81,11 @@ impl Context<'_> {
         let request = &*self.request;
         let error = reader.fill().server_error.get().cloned();
         let suits = match fill_head.sharing {
+            Sharing::Variant(_) if !fill_head.is_stale && request.is_fallback(&fill_head.head) => {
+                // The next fill would not suit either.
+                self.attempt.has_waited_in_vain = true;
+                false
+            }
             Sharing::Variant(key) => {
                 request.selects(&fill_head.head, key)
                     && (!fill_head.is_stale || request.shares_stale())
