@@ -142,12 +142,14 @@ pub struct Rules<'a> {
     pub default_ttl: Option<Duration>,
     /// Whether the edge itself has admitted the viewer.
     pub is_admitted: bool,
+    /// The behavior's `serve_stale_on_error`.
+    pub serves_stale: bool,
 }
 
 impl<'a> Rules<'a> {
     /// The rules for a response without a custom error response.
     pub fn of(policy: &'a CachePolicy) -> Rules<'a> {
-        Rules { policy, error_min_ttl: None, default_ttl: None, is_admitted: false }
+        Rules { policy, error_min_ttl: None, default_ttl: None, is_admitted: false, serves_stale: false }
     }
 
     /// Whether a response to credentials is shared if the origin calls it public (RFC 9111 §3.5).

@@ -19,6 +19,9 @@ use crate::unstorable::Unstorable;
 use crate::variant::{Vary, selectors, vary};
 use crate::{endless, invalidate, tags};
 
+/// How long `serve_stale_on_error` lets a copy outlast its lifetime: a night without an operator.
+const STALE_ON_ERROR: Duration = Duration::from_secs(86_400);
+
 /// How a stored response may be served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
@@ -264,6 +267,12 @@ fn judge(
     let mut terms = Terms::new(&control, lifetime, policy);
     if terms.no_cache && policy.min_ttl_overrides_no_cache && status < StatusCode::BAD_REQUEST {
         terms = Terms { lifetime: policy.min_ttl(), no_cache: false, ..terms };
+    }
+    // A stale 404 would hide the failure. Since the copy has a lifetime, it is storable anyway.
+    let is_lasting = !lifetime.is_zero() && status < StatusCode::BAD_REQUEST;
+    if rules.serves_stale && is_lasting && !terms.must_revalidate && !terms.no_cache {
+        let room = policy.max_ttl().saturating_sub(terms.lifetime);
+        terms.stale_if_error.get_or_insert(STALE_ON_ERROR.min(room));
     }
     if !terms.serves_unvalidated() && Validators::of(response).is_none() {
         return Err(Unstorable::NeverFresh);
@@ -587,6 +596,29 @@ mod tests {
             let terms = under(policy.clone(), &response).unwrap();
             assert_eq!(terms.stale_while_revalidate, revalidate.map(secs), "{directives}");
             assert_eq!(terms.stale_if_error, error.map(secs), "{directives}");
+        }
+    }
+
+    #[test]
+    fn serve_stale_on_error_adds_a_day_and_makes_nothing_storable() {
+        let policy = CachePolicy::default();
+        let rules = Rules { serves_stale: true, ..Rules::of(&policy) };
+        for (status, response, expect) in [
+            (200, "cache-control:max-age=60", Ok(Some(86_400))),
+            (301, "cache-control:max-age=60", Ok(Some(86_400))),
+            (200, "cache-control:max-age=60, stale-if-error=0", Ok(Some(0))),
+            (200, "cache-control:max-age=60, must-revalidate", Ok(None)),
+            (200, "cache-control:s-maxage=60", Ok(None)),
+            (200, "cache-control:max-age=60, no-cache|etag:\"a\"", Ok(None)),
+            (200, "etag:\"a\"", Ok(None)),
+            (404, "cache-control:max-age=60", Ok(None)),
+            (200, "cache-control:max-age=0", Err(Unstorable::NeverFresh)),
+            (200, "", Err(Unstorable::NeverFresh)),
+        ] {
+            let status = StatusCode::from_u16(status).unwrap();
+            let terms = storable(&Method::GET, &fields(""), status, &fields(response), &rules);
+            let window = terms.map(|it| it.stale_if_error.map(|time| time.as_secs()));
+            assert_eq!(window, expect, "{status} {response}");
         }
     }
 

@@ -253,6 +253,7 @@ impl CacheRequest {
             error_min_ttl: policy::error_min_ttl(&self.resolved.distribution, status),
             default_ttl: self.resolved.origin_rules().default_ttl(status, response),
             is_admitted: self.headers.metadata.is_admitted,
+            serves_stale: self.behavior().serve_stale_on_error,
         }
     }
 

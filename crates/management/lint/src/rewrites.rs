@@ -53,6 +53,7 @@ fn affected_keys(
         target_origin_id: _,
         cached_methods: _,
         compress: _,
+        serve_stale_on_error: _,
         real_time_log_config: _,
         fallback_page: _,
         esi: _,

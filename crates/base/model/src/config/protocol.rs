@@ -26,7 +26,13 @@ pub fn new_key(document: &Document) -> Option<&'static str> {
     let shares = site.is_some_and(|it| it.behaviors().any(|it| it.1.cache_policy.share_if_public))
         || matches!(document, Document::CachePolicy(named) if named.policy().share_if_public);
     let has_target = site.is_some_and(|it| it.origin_responses.iter().any(|it| it.redirect_target));
-    shares.then_some("share_if_public").or(has_target.then_some("redirect_target"))
+    let serves_stale = site.is_some_and(|it| it.behaviors().any(|it| it.1.serve_stale_on_error));
+    let keys = [
+        (shares, "share_if_public"),
+        (has_target, "redirect_target"),
+        (serves_stale, "serve_stale_on_error"),
+    ];
+    keys.into_iter().find_map(|(is_set, key)| is_set.then_some(key))
 }
 
 #[cfg(test)]

@@ -49,9 +49,14 @@ pub struct CacheBehavior {
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(default = ViewerProtocolPolicy::default))]
     pub viewer_protocol_policy: ViewerProtocolPolicy,
-    /// Whether the edge compresses responses that the origin sent uncompressed.
+    /// Whether the edge compresses responses that the origin sent uncompressed. In a `[[site]]`, the
+    /// default is `true`.
     #[serde(default)]
     pub compress: bool,
+    /// Whether a copy that had a TTL is served for a further day while the origin fails, unless the
+    /// origin or the cache policy says how long. In a `[[site]]`, the default is `true`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub serve_stale_on_error: bool,
     /// How long responses are cached, and which parts of a request are in the cache key.
     #[serde(default, deserialize_with = "managed::table_or_name")]
     #[serde(serialize_with = "named::serialize")]
@@ -119,6 +124,7 @@ impl CacheBehavior {
             cached_methods: Methods::Reading,
             viewer_protocol_policy: ViewerProtocolPolicy::default(),
             compress: false,
+            serve_stale_on_error: false,
             cache_policy: CachePolicy::default(),
             origin_request_policy: OriginRequestPolicy::default(),
             response_headers_policy: ResponseHeadersPolicy::default(),

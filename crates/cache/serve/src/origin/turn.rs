@@ -95,6 +95,7 @@ fn is_cacheable(resolved: &Resolved, OriginAnswer { status, headers, .. }: &Orig
         error_min_ttl: None,
         default_ttl: resolved.origin_rules().default_ttl(*status, headers),
         is_admitted: false,
+        serves_stale: false,
     };
     let terms = Storability::of(*status, headers, &rules).anonymous;
     *status == StatusCode::NOT_MODIFIED

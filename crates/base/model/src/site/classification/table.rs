@@ -96,6 +96,7 @@ classify! {
     cached_methods:          Shared,                   Staged, Shown,                  Allowed;
     viewer_protocol_policy:  Shared,                   Staged, Shown,                  Allowed;
     compress:                Shared,                   Staged, Blind(Responses),       Allowed;
+    serve_stale_on_error:    Shared,                   Staged, Blind(Responses),       Allowed;
     cache_policy:            SaltedIf(cache_values),   Staged, Shown,                  Allowed;
     origin_request_policy:   SaltedIf(request_values), Staged, Blind(Origins),         Allowed;
     response_headers_policy: Shared,                   Staged, Blind(Responses),       Allowed;

@@ -144,6 +144,7 @@ fn elaborate() -> Value {
         ("esi_content_types", json!(["text/html"])),
         ("fallback_page", json!("/index.html")),
         ("prefetch_segments", json!(true)),
+        ("serve_stale_on_error", json!(true)),
     ] {
         written["default_cache_behavior"][key] = value;
     }

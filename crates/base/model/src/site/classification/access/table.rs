@@ -85,6 +85,7 @@ classify! {
     cached_methods:          NO,             NONE;
     viewer_protocol_policy:  HTTPS,          NONE;
     compress:                NO,             NONE;
+    serve_stale_on_error:    NO,             NONE;
     cache_policy:            NO,             IGNORED_QUERY;
     origin_request_policy:   SHORT_BODY,     NONE;
     response_headers_policy: NO,             NONE;

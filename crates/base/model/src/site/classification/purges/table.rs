@@ -107,6 +107,7 @@ rows! {
     cached_methods:          Keep;
     viewer_protocol_policy:  Keep;
     compress:                Keep;
+    serve_stale_on_error:    SoftIf(is_lower);
     cache_policy:            Nested(CachePolicy::impact);
     origin_request_policy:   Nested(OriginRequestPolicy::impact);
     response_headers_policy: Keep;
