@@ -8,7 +8,7 @@
 
 use http::header::{
     ACCEPT_ENCODING, ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG,
-    HeaderName, RANGE,
+    HeaderName, IF_MATCH, RANGE, TRAILER,
 };
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::limits::{ENCODED_BYTES_MAX, ENCODED_BYTES_MIN};
@@ -69,7 +69,7 @@ pub enum Unencodable {
     Status,
     /// It has a coding already.
     Encoded,
-    /// `no-transform` (RFC 9111 §5.2.2.6).
+    /// `no-transform` (RFC 9111 §5.2.2.6), or it announces trailers, which would be lost.
     NoTransform,
     /// Its length is out of bounds.
     Length,
@@ -98,8 +98,9 @@ pub fn encoding(
 ) -> Encoding {
     match encodable(head.status, &head.headers, length) {
         Err(why) => Encoding::Never(why),
-        // A range of content that is encoded on the fly would be ambiguous.
-        Ok(()) if request.contains_key(RANGE) => Encoding::Plain,
+        // A range of content that is encoded on the fly would be ambiguous, and its weak tag fails
+        // `If-Match`.
+        Ok(()) if request.contains_key(RANGE) || request.contains_key(IF_MATCH) => Encoding::Plain,
         Ok(()) => liked.map_or(Encoding::Plain, Encoding::As),
     }
 }
@@ -119,7 +120,7 @@ pub fn encodable(
     if headers.contains_key(CONTENT_ENCODING) {
         return Err(Unencodable::Encoded);
     }
-    if forbids_transform(headers) {
+    if forbids_transform(headers) || headers.contains_key(TRAILER) {
         return Err(Unencodable::NoTransform);
     }
     if length.is_some_and(|bytes| !WORTH_IT.contains(&bytes)) {
@@ -211,6 +212,19 @@ pub fn negotiate(request: &HeaderMap, policy: &CachePolicy) -> Option<Coding> {
     // Of equal weights, the first wins; `max_by_key` alone would return the last.
     let best = accepted.rev().max_by_key(|(_, weight)| *weight);
     best.filter(|(_, weight)| *weight >= plain.unwrap_or(0)).map(|(coding, _)| coding)
+}
+
+/// Whether a page of another site has caused `request`. It could learn a secret in a private
+/// response from the compressed lengths (BREACH).
+pub fn is_cross_site(request: &HeaderMap) -> bool {
+    const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+    request.get(SEC_FETCH_SITE).is_some_and(|it| it == "cross-site")
+}
+
+/// The `If-Match` of `request` as it would be if no tag had been weakened; none if it has no weak tag.
+pub fn strong_if_match(request: &HeaderMap) -> Option<HeaderValue> {
+    let given = field::only(request, &IF_MATCH)?.to_str().ok()?;
+    given.contains("W/\"").then(|| given.replace("W/\"", "\"").try_into().ok())?
 }
 
 /// A coding and its weight in thousandths (RFC 9110 §12.4.2); none if the weight is malformed.

@@ -43,7 +43,7 @@ pub use downstream::{
 };
 pub use encode::{
     Coding, Encoding, Unencodable, encodable, encode_fields, encode_fields_as, encoded_key,
-    encoding, forbids_transform, is_text, negotiate,
+    encoding, forbids_transform, is_cross_site, is_text, negotiate, strong_if_match,
 };
 pub use endless::{ENDLESS_AFTER, may_be_endless};
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};

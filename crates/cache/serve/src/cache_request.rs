@@ -78,6 +78,8 @@ pub struct CacheRequest {
     pub slice: Option<u64>,
     /// The coding that the viewer prefers, of those that the policy enables.
     pub coding: Option<Coding>,
+    /// Whether it has a coding, and a page of another site has caused it.
+    pub is_cross_site: bool,
     /// The dictionary that the viewer has, if this edge has offered it.
     pub dictionary: Option<Arc<Dictionary>>,
     /// The viewer's rate limits that apply if the cache has no answer.
@@ -255,6 +257,12 @@ impl CacheRequest {
             is_admitted: self.headers.metadata.is_admitted,
             serves_stale: self.behavior().serve_stale_on_error,
         }
+    }
+
+    /// The coding for a response that is, or is not, the same for all viewers. A `HEAD` gets none,
+    /// since clients send it to learn the length and the tag of the content.
+    pub(crate) fn coding_for(&self, is_shared: bool) -> Option<Coding> {
+        self.coding.filter(|_| self.method != Method::HEAD && (is_shared || !self.is_cross_site))
     }
 
     /// Whether the response with `head` is a dynamic one, which is stored only because the site wants

@@ -155,6 +155,7 @@ fn cache_request(
         hedge_id: question.hedge_id,
         slice: question.slice,
         coding: None,
+        is_cross_site: false,
         dictionary: None,
         miss_limits: None,
         redirected_from: None,

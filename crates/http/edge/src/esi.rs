@@ -110,7 +110,9 @@ impl Context {
         let may_compress = behavior.compress && world.encoders.is_some();
         caching::encodable(status, headers, None).ok().filter(|()| may_compress)?;
         caching::add_vary(headers);
-        let coding = caching::negotiate(&self.headers, &behavior.cache_policy)?;
+        // Any fragment may be private.
+        let coding = caching::negotiate(&self.headers, &behavior.cache_policy);
+        let coding = coding.filter(|_| !caching::is_cross_site(&self.headers))?;
         caching::encode_fields(headers, coding);
         Some(coding)
     }

@@ -7,6 +7,7 @@ mod body_limit;
 mod change;
 mod encrypt;
 mod grpc;
+mod if_match;
 mod invalidate;
 mod purge_tags;
 mod read;

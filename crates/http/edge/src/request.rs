@@ -268,6 +268,7 @@ impl ViewerRequest {
         // The viewer's own preferences decide; requests to the next tier only name the codings.
         let negotiate = || caching::negotiate(&headers, &behavior.cache_policy);
         let coding = behavior.compress.then(negotiate).flatten();
+        let is_cross_site = coding.is_some() && caching::is_cross_site(&headers);
         policy::forwarded_within(self.site(), behavior, &mut headers);
         if let Some(dictionary) = &self.dictionary {
             dictionary.forward(&mut headers);
@@ -299,6 +300,7 @@ impl ViewerRequest {
             method: self.method.clone(),
             slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
             coding,
+            is_cross_site,
             dictionary: self.dictionary.clone(),
             accept_stale: wire::exchange::AcceptStale::AlsoOnError,
             miss_limits: self.miss_limits().cloned(),

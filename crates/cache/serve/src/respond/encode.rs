@@ -30,7 +30,8 @@ pub(crate) fn decide(
     representation: &Representation,
 ) -> Option<Encoding> {
     let (head, length) = (representation.head(), representation.body_bytes());
-    let decide = || caching::encoding(&request.headers, request.coding, head, length);
+    let coding = || request.coding_for(representation.is_shared());
+    let decide = || caching::encoding(&request.headers, coding(), head, length);
     is_enabled(world, request).then(decide)
 }
 

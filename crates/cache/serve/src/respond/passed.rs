@@ -29,7 +29,7 @@ pub fn to_viewer(
     };
     let is_template = policy::esi::is_template(request.behavior(), &head.headers);
     let encoding: Option<Encoding> = (encode::is_enabled(world, request) && !is_template)
-        .then(|| caching::encoding(&request.headers, request.coding, &head, length));
+        .then(|| caching::encoding(&request.headers, request.coding_for(false), &head, length));
     let coding = respond::negotiated(encoding, &mut head.headers);
     respond::take_pool_member(&request.resolved.distribution, &mut head.headers, account);
     respond::hide_tags(&request.resolved.distribution, &mut head.headers);

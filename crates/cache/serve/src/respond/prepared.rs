@@ -108,7 +108,7 @@ impl<'a> Prepared<'a> {
         if self.preparation == Preparation::Encodable {
             self.head.append(VARY, "Accept-Encoding");
         }
-        self.request.coding.is_none().then_some(())
+        self.request.coding_for(true).is_none().then_some(())
     }
 
     pub(super) fn versioned(&mut self) -> Option<()> {

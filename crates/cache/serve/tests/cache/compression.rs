@@ -59,7 +59,7 @@ fn a_text_is_encoded_as_the_viewer_likes_it_best() {
 }
 
 #[test]
-fn a_head_and_a_condition_agree_with_the_get() {
+fn a_head_and_a_range_are_about_the_plain_content() {
     let lab = lab();
     lab.origin.on("/a", Reply::new(TEXT, &text()));
     ask(&lab, "br").body();
@@ -68,8 +68,8 @@ fn a_head_and_a_condition_agree_with_the_get() {
     let head = with(Ask::head("/a"), "");
     assert_eq!(head.answer(), (200, String::new()));
     for (name, value) in [
-        ("content-encoding", "br"),
-        ("etag", "W/\"1\""),
+        ("content-encoding", ""),
+        ("etag", "\"1\""),
         ("content-length", &text().len().to_string()),
         ("vary", "Accept-Encoding"),
     ] {
@@ -80,6 +80,7 @@ fn a_head_and_a_condition_agree_with_the_get() {
         assert_eq!((known.status(), known.header("etag")), (304, "W/\"1\"".into()), "{condition}");
         assert_eq!(known.header("vary"), "Accept-Encoding");
     }
+    assert_eq!(with(Ask::get("/a"), "if-match:\"1\"").answer(), (200, text()));
     let part = with(Ask::get("/a"), "range:bytes=0-5");
     assert_eq!(part.answer(), (206, "a page".into()), "parts are of the plain content");
     assert_eq!(
@@ -142,6 +143,24 @@ fn what_may_not_be_kept_is_encoded_for_each_viewer_and_never_kept() {
     for count in 1..3 {
         assert_eq!(ask(&lab, "br").answer(), (200, text().to_uppercase()));
         assert_eq!((encoded(&lab), lab.origin.count()), (0, count));
+    }
+}
+
+#[test]
+fn private_response_to_another_site_is_not_compressed() {
+    for (control, site, coding) in [
+        ("private", "cross-site", ""),
+        ("private", "same-origin", "br"),
+        ("max-age=60", "cross-site", "br"),
+    ] {
+        let lab = lab();
+        let lines = format!("cache-control:{control}|content-type:text/html");
+        lab.origin.on("/a", Reply::new(&lines, &text()));
+        // The second request for a private page is passed.
+        for _ in 0..2 {
+            let viewer = ask(&lab, &format!("br|sec-fetch-site:{site}"));
+            assert_eq!(viewer.header("content-encoding"), coding, "{control} {site}");
+        }
     }
 }
 

@@ -20,7 +20,7 @@ use wire::exchange::Failure;
 
 use super::change::{self, Changed};
 use super::purge_tags::RulePurges;
-use super::{body_limit, encrypt, grpc};
+use super::{body_limit, encrypt, grpc, if_match};
 use crate::Edge;
 use crate::refusal::Refusal;
 use crate::request::ViewerRequest;
@@ -53,6 +53,11 @@ pub(super) async fn send(
     account.verdict = Verdict::Forwarded(why);
     let share =
         serve::pass::take_share(world, &site.name, outgoing.party, outgoing.headers.base()).await?;
+    if resolved.behavior().compress
+        && let Some(strong) = caching::strong_if_match(outgoing.headers.base())
+    {
+        Box::pin(if_match::restore(world, &resolved, &mut outgoing, strong)).await;
+    }
     let may_invalidate = site.purging.unsafe_methods == UnsafeMethods::Invalidate
         && !caching::is_safe(&request.method);
     let purges = RulePurges::of(edge, &request);
