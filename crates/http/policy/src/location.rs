@@ -58,7 +58,8 @@ impl Hop<'_> {
         let is_origin = (named.host == sent.host || is_own_name)
             && (port == own_port || port == sent.port.unwrap_or(default_port));
         // With another scheme, the origin wants other connections, which no viewer can give it.
-        (is_origin && is_https == self.tls).then(String::new)
+        // On its own port, it has only repeated the viewer's scheme.
+        (is_origin && (is_https == self.tls || named.port == Some(own_port))).then(String::new)
     }
 }
 
@@ -83,6 +84,7 @@ mod tests {
             ("/other", None),
             ("v1/a", None),
             ("//other.example/v1/a", None),
+            ("https://app:3000/v1/a", Some("/a")),
             ("https://app/v1/a", None),
             ("http://app:3001/v1/a", None),
             ("https://other.example/v1/a", None),
