@@ -102,6 +102,44 @@ fn large_object_is_served_whole() {
 }
 
 #[test]
+fn dynamic_page_that_is_kept_for_failures_answers_no_concurrent_viewer() {
+    let lab = Lab::three_tiers();
+    lab.configure(|site| site.default_cache_behavior.cache_policy.stale_if_error_seconds = 600);
+    // First without a copy, then with one.
+    for round in 0..2 {
+        let gate = Gate::default();
+        let held = gate.clone();
+        lab.origin.by("/a", move |seen| Reply::new("", &seen.earlier.to_string()).held_at(&held));
+        let viewers = [(); 3].map(|()| lab.get("e1", "/a"));
+        assert_eq!(lab.origin.count(), [1, 6][round], "nobody waits once the page is known");
+        gate.open();
+        lab.run();
+        let mut pages = viewers.map(|it| it.body().parse::<usize>().unwrap());
+        pages.sort_unstable();
+        assert_eq!(pages, [0, 1, 2].map(|it| it + 3 * round));
+    }
+    lab.origin.on("/a", Reply::status(503, "", "down"));
+    assert_eq!(lab.get("e1", "/a").status(), 200);
+}
+
+#[test]
+fn serve_stale_on_error_lasts_a_day_or_until_a_purge() {
+    let lab = Lab::three_tiers();
+    lab.configure(|site| site.default_cache_behavior.serve_stale_on_error = true);
+    lab.origin.otherwise(|_| Reply::new("cache-control:max-age=10", "old"));
+    lab.origin.on("/health", Reply::new("", "up"));
+    let statuses = || ["/a", "/b", "/health"].map(|path| lab.get("e1", path).status());
+    assert_eq!(statuses(), [200; 3]);
+    lab.origin.otherwise(|_| Reply::status(503, "", "down"));
+    lab.origin.on("/health", Reply::status(503, "", "down"));
+    lab.purge("/b");
+    lab.wait(86_000);
+    assert_eq!(statuses(), [200, 503, 503]);
+    lab.wait(500);
+    assert_eq!(statuses(), [503; 3]);
+}
+
+#[test]
 fn time_of_a_copy_on_disk_runs_from_the_soft_purge() {
     let lab = shield_has("cache-control:max-age=9000, stale-if-error=100");
     lab.store("s1").disk_gate.open();

@@ -15,6 +15,7 @@ mod redirect_target_rules;
 mod redirected_downloads;
 mod challenges;
 mod hints;
+mod if_match;
 mod image_sharing;
 mod images;
 mod pass;
