@@ -12,6 +12,7 @@ use std::sync::LazyLock;
 
 use model::FieldValue;
 use model::limits::rules::REDIRECT_LIST_BYTES_MAX;
+use model::redact::NOT_SHOWN;
 use model::redirect_list::ListedRedirect;
 use model::rule::Jwk;
 use toml::Spanned;
@@ -38,7 +39,10 @@ pub(super) fn read(
             let at = |action| format!("distribution[{at}].rules[{rule_at}].{action}");
             if let Some(DeValue::Table(basic)) = rule.get_mut("basic_auth").map(Spanned::get_mut) {
                 replace(basic, &at("basic_auth"), ("htpasswd_file", "users"), |name, span| {
-                    let users = htpasswd::parse(&file(name, HTPASSWD_BYTES_MAX)?);
+                    let users = match sources {
+                        Sources::Public(_) => Ok([("user".into(), NOT_SHOWN.into())].into()),
+                        _ => htpasswd::parse(&file(name, HTPASSWD_BYTES_MAX)?),
+                    };
                     let users = users.map_err(|problem| format!("{name}: {problem}"))?;
                     Ok(table(users.into_iter().map(|(user, hash)| (user, string(hash))), span))
                 })?;

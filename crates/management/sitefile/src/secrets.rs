@@ -33,8 +33,9 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
         let path = format!("dns_provider[{at}]");
         let kind = provider.get("kind").and_then(|it| it.get_ref().as_str()).unwrap_or_default();
         let kind = kind.to_owned();
-        insert(provider, "key_file", "key", &|name| {
-            key_files::parse(&kind, &sources.secret_file(name)?)
+        insert(provider, "key_file", "key", &|name| match sources {
+            Sources::Public(_) => sources.secret_file(name),
+            _ => key_files::parse(&kind, &sources.secret_file(name)?),
         })
         .map_err(|problem| Unusable { key: format!("{path}.key_file"), problem })?;
         read_key(provider, &path, "key", sources)?;
@@ -81,6 +82,27 @@ fn insert(
 #[cfg(test)]
 mod tests {
     use crate::site::Site;
+
+    #[test]
+    fn check_reads_no_secret() {
+        let home = tempfile::tempdir().unwrap();
+        let file = home.path().join("site.toml");
+        let site = |keys| format!("[[site]]\nname = 'a'\n{keys}");
+        let provider = |keys| format!("[[dns_provider]]\nname = 'a'\n{keys}");
+        for text in [
+            "[[notification]]\nname = 'a'\nurl_file = 'none'\nsecret_env = 'SHOAL_UNSET'".into(),
+            provider("kind = 'rfc2136'\nserver = 'ns.example'\nkey_file = 'none'"),
+            provider("kind = 'route53'\nkey_env = 'SHOAL_UNSET'"),
+            provider("kind = 'cloudflare'\ntoken_file = 'none'"),
+            site("origins = { domain_name = 'a', custom_headers = { name = 'A', value_file = 'none' } }"),
+            site("origin = 'a'\nrules.basic_auth.htpasswd_file = 'none'"),
+            site("origin = 'a'\nrules.jwt = { secret_file = 'none', algorithm = 'HS256' }"),
+        ] {
+            std::fs::write(&file, &text).unwrap();
+            Site::read_without_secrets(&file).unwrap_or_else(|error| panic!("{text}: {error}"));
+            assert!(Site::read(&file).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn secret_is_read_as_people_save_it_and_never_quoted() {

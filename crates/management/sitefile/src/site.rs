@@ -45,9 +45,18 @@ pub struct Site {
 impl Site {
     /// Reads `file`, or standard input if it is `-`. Errors have the place of the mistake.
     pub fn read(file: &Path) -> Result<Site, Error> {
+        Site::read_with(file, |beside| Sources::Beside(beside))
+    }
+
+    /// The same with placeholders for the secrets that it names, whose files need not exist.
+    pub fn read_without_secrets(file: &Path) -> Result<Site, Error> {
+        Site::read_with(file, |beside| Sources::Public(beside))
+    }
+
+    fn read_with(file: &Path, sources: fn(&Path) -> Sources<'_>) -> Result<Site, Error> {
         let text = text::read_or_stdin(file, FILE_BYTES_MAX)?;
         let beside = file.parent().unwrap_or(Path::new(""));
-        Site::parse_beside(&text, beside)
+        Site::parse_with(&text, sources(beside), &|_| Ok(()))
             .map_err(|mistake| Error::Mistake(name_of(file), mistake.into()))
     }
 
@@ -68,6 +77,7 @@ impl Site {
     }
 
     /// The same, but the files that it names are relative to the directory `beside`.
+    #[cfg(test)]
     pub(crate) fn parse_beside(text: &str, beside: &Path) -> Result<Site, Mistake> {
         Site::parse_with(text, Sources::Beside(beside), &|_| Ok(()))
     }

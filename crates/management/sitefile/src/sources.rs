@@ -12,6 +12,8 @@ const NOT_AVAILABLE: &str = "only `shoal apply` reads files and environment vari
 pub(crate) enum Sources<'a> {
     /// The environment, and files relative to this directory.
     Beside(&'a Path),
+    /// The same for a check of the text alone: no secret is read.
+    Public(&'a Path),
     /// Nothing: text from the API must not read the node's files or environment.
     None,
 }
@@ -19,7 +21,7 @@ pub(crate) enum Sources<'a> {
 impl Sources<'_> {
     pub(crate) fn path(self, name: &str) -> Result<PathBuf, String> {
         match self {
-            Sources::Beside(directory) => Ok(directory.join(name)),
+            Sources::Beside(directory) | Sources::Public(directory) => Ok(directory.join(name)),
             Sources::None => Err(NOT_AVAILABLE.to_owned()),
         }
     }
@@ -30,6 +32,9 @@ impl Sources<'_> {
 
     /// An error does not have `name`, which may be the secret itself.
     pub(crate) fn secret_file(self, name: &str) -> Result<String, String> {
+        if let Sources::Public(_) = self {
+            return Ok(NOT_SHOWN.to_owned());
+        }
         let read = text::read(self.path(name)?, text::SECRET_BYTES_MAX);
         read.map_err(|error| format!("the file cannot be read: {}", error.cause))
     }
@@ -37,6 +42,7 @@ impl Sources<'_> {
     pub(crate) fn variable(self, name: &str) -> Result<String, String> {
         match self {
             Sources::Beside(_) => from_variable(name),
+            Sources::Public(_) => Ok(NOT_SHOWN.to_owned()),
             Sources::None => Err(NOT_AVAILABLE.to_owned()),
         }
     }

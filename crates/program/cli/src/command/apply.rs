@@ -58,7 +58,8 @@ pub(crate) struct Arguments {
     /// The same as a flag; may be repeated.
     #[arg(short, long, value_name = "FILE", num_args = 1..)]
     file: Vec<PathBuf>,
-    /// Only look for mistakes in the files, without a mesh. The exit status is 0 if there are none.
+    /// Only look for mistakes in the files, without a mesh and without their secrets. The exit status
+    /// is 0 if there are none.
     #[arg(long, conflicts_with_all = ["dry_run", "idempotency_key", "prune", "purge"])]
     #[arg(conflicts_with = "staged")]
     check: bool,
@@ -95,7 +96,7 @@ pub(crate) struct Arguments {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let files = Files::read(&[&arguments.paths[..], &arguments.file].concat())?;
+    let files = Files::read(&[&arguments.paths[..], &arguments.file].concat(), !arguments.check)?;
     arguments.strict.check(&files.warnings)?;
     if arguments.check {
         return checked(&files.site, &files.warnings, globals).map(|()| ExitCode::SUCCESS);

@@ -24,7 +24,7 @@ pub(super) struct Files {
 
 impl Files {
     /// Reads files and directories. A file that is named twice is read once.
-    pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<Files> {
+    pub(super) fn read(paths: &[PathBuf], needs_secrets: bool) -> anyhow::Result<Files> {
         let mut found = Vec::new();
         for path in paths {
             let before = found.len();
@@ -40,7 +40,8 @@ impl Files {
         let name =
             paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
         let mut files = Files { name, ..Files::default() };
-        found.iter().try_for_each(|file| files.add(file))?;
+        let read = if needs_secrets { Site::read } else { Site::read_without_secrets };
+        found.iter().try_for_each(|file| files.add(file, read(file)?))?;
         if found.len() > 1 {
             control::check_together(&files.site.distribution).map_err(|it| files.conflict(it))?;
         }
@@ -58,8 +59,7 @@ impl Files {
         self.sources.get(key).map(|file| name_of(file)).unwrap_or_default()
     }
 
-    fn add(&mut self, file: &Path) -> anyhow::Result<()> {
-        let site = Site::read(file)?;
+    fn add(&mut self, file: &Path, site: Site) -> anyhow::Result<()> {
         self.warnings.extend(site.warnings_in(file));
         let keys = site.distribution.iter().map(|one| Key::from(&one.name));
         let keys = keys.chain(site.definitions.iter().map(Document::key));
@@ -140,7 +140,7 @@ mod tests {
         }
         std::os::unix::fs::symlink(".", home.path().join("sites/loop")).unwrap();
         let paths: Vec<_> = paths.iter().map(|path| home.path().join(path)).collect();
-        let files = Files::read(&paths).map_err(|error| error.to_string())?;
+        let files = Files::read(&paths, true).map_err(|error| error.to_string())?;
         Ok(files.site.distribution.iter().map(|one| one.name.to_string()).collect())
     }
 
