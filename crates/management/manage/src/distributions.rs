@@ -42,8 +42,10 @@ impl Session {
         };
         let distributions = found.iter().filter_map(|one| self.shown(one, secrets)).collect();
         let warnings = found.iter().filter_map(|one| {
-            let warnings = &state.record_of(&one.key())?.warnings;
-            (!warnings.is_empty()).then(|| (one.name().to_owned(), warnings.clone()))
+            let recorded = state.record_of(&one.key()).map(|it| it.warnings.clone());
+            let mut warnings = recorded.unwrap_or_default();
+            warnings.extend(one.as_distribution().and_then(|site| lost_via(&state, site)));
+            (!warnings.is_empty()).then(|| (one.name().to_owned(), warnings))
         });
         Ok(Distributions { distributions, warnings: warnings.collect_tree() })
     }
@@ -135,4 +137,16 @@ impl Session {
         let document = if secrets { document.clone() } else { self.hide_secrets(document) };
         document.as_distribution().cloned()
     }
+}
+
+/// The problem of an origin of `site` whose `via` names no node of the mesh.
+pub(crate) fn lost_via(state: &control::State, site: &model::Distribution) -> Option<String> {
+    let mut relayed = site.origins.iter().filter(|origin| !origin.via.is_empty());
+    let lost = relayed.find(|origin| !state.roster().any(|it| it.is_among(&origin.via)))?;
+    let names = Vec::from_iter(lost.via.iter().map(ToString::to_string)).join(", ");
+    Some(format!(
+        "no node reaches the origin {}, since the mesh has no {names}: apply the site with the via \
+         of the node that has it now",
+        lost.server()
+    ))
 }

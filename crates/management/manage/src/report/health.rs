@@ -82,6 +82,10 @@ impl Session {
         setup.causes = of_log.chain(key_errors).chain(overloads).collect();
         setup.warnings = fallbacks.into_iter().chain(detours).chain(dns).chain(reported).collect();
         setup.warnings.extend(state.distributions().filter_map(|site| open_guard(site)));
+        setup.warnings.extend(state.distributions().filter_map(|site| {
+            let what = format!("{}: {}", site.name, crate::distributions::lost_via(&state, site)?);
+            Some(Trouble::new(format!("via/{}", site.name), what).of_site(site.name.as_str()))
+        }));
         let mut diagnosis = diagnose(&nodes, &setup, now);
         if self.is_scoped() {
             let own = self.state();
