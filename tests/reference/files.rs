@@ -147,7 +147,8 @@ fn site_schema() -> Result<Value> {
         });
     }
     properties["distribution"] = properties["site"].clone();
-    properties["distribution"]["description"] = "Another name for `site`, as in CloudFront.".into();
+    properties["distribution"]["description"] =
+        "Like `site`, but with CloudFront's defaults: its behaviors inherit nothing.".into();
     let root = json!({ "type": "object", "properties": properties, "additionalProperties": false });
     Ok(document("Shoal site file", root, objects))
 }
@@ -195,6 +196,10 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
     let description = "An application whose settings the site gets. Its own keys override them.";
     objects["Distribution"]["properties"]["preset"] =
         json!({ "type": "string", "enum": sitefile::preset_names(), "description": description });
+    let description = "Whether it inherits from the default behavior. In a `[[distribution]]`, the \
+        default is `false`.";
+    objects["CacheBehavior"]["properties"]["inherit"] =
+        json!({ "type": "boolean", "default": true, "description": description });
     let site = &mut objects["Distribution"]["properties"];
     site["domains"] = site["aliases"].clone();
     site["aliases"]["description"] =

@@ -149,7 +149,13 @@ pub struct Rules<'a> {
 impl<'a> Rules<'a> {
     /// The rules for a response without a custom error response.
     pub fn of(policy: &'a CachePolicy) -> Rules<'a> {
-        Rules { policy, error_min_ttl: None, default_ttl: None, is_admitted: false, serves_stale: false }
+        Rules {
+            policy,
+            error_min_ttl: None,
+            default_ttl: None,
+            is_admitted: false,
+            serves_stale: false,
+        }
     }
 
     /// Whether a response to credentials is shared if the origin calls it public (RFC 9111 §3.5).

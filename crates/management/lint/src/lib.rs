@@ -6,6 +6,7 @@
 
 mod normalize;
 mod pattern;
+mod behavior_guards;
 mod precedence;
 mod behavior;
 mod cache_policy;
@@ -33,7 +34,9 @@ use model::resource::{Document, Key, Kind};
 use model::sort::CollectTree;
 use model::{CacheBehavior, Definitions, Distribution};
 
+pub use behavior_guards::{Guard, HiddenGuard, hidden_guards, pattern};
 pub use crls::{certificate_expiries, crl_expiries, expired_crls, issuer_of};
+pub use pattern::covers;
 pub use texts::invisible_character;
 
 /// Rows of one list that get a warning.

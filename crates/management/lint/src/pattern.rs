@@ -17,7 +17,7 @@ type State = Vec<usize>;
 /// Whether `wide` matches every path that `narrow` matches. In doubt, it does not.
 ///
 /// Runs `wide` on the paths that are hardest for it: those with [`OTHER`] for each wildcard.
-pub(crate) fn covers(wide: &str, narrow: &str) -> bool {
+pub fn covers(wide: &str, narrow: &str) -> bool {
     let wide = bytes(wide);
     let mut states = BTreeSet::from([closed(wide, vec![0])]);
     for token in bytes(narrow) {
@@ -44,23 +44,38 @@ pub(crate) fn covers(wide: &str, narrow: &str) -> bool {
 
 /// Whether some path matches both.
 pub(crate) fn overlap(one: &str, two: &str) -> bool {
+    common_path(one, two).is_some()
+}
+
+/// A path that matches both.
+pub(crate) fn common_path(one: &str, two: &str) -> Option<String> {
     let (one, two) = (bytes(one), bytes(two));
-    // Whether some text leads to the position in `one` and to each position in `two`.
-    let mut reached = vec![vec![false; two.len() + 2]; one.len() + 2];
-    reached[0][0] = true;
+    // For the positions in both that some text leads to: the positions before, and the character.
+    let mut reached = vec![vec![None; two.len() + 2]; one.len() + 2];
+    reached[0][0] = Some((0, 0, None));
     for (i, j) in (0..=one.len()).flat_map(|i| (0..=two.len()).map(move |j| (i, j))) {
-        match (one.get(i), two.get(j)) {
-            _ if !reached[i][j] => {}
-            (Some(b'*'), _) | (_, Some(b'*')) => {
-                (reached[i + 1][j], reached[i][j + 1]) = (true, true)
+        match (one.get(i).copied(), two.get(j).copied()) {
+            _ if reached[i][j].is_none() => {}
+            (a @ Some(b'*'), b) | (a, b @ Some(b'*')) => {
+                // A star that ends takes a character only if the other one takes it too.
+                let read = |own: Option<u8>| own.filter(|it| *it != b'*' || a == b);
+                reached[i + 1][j] = Some((i, j, read(a)));
+                reached[i][j + 1] = Some((i, j, read(b)));
             }
-            (Some(a), Some(b)) if a == b || *a == b'?' || *b == b'?' => {
-                reached[i + 1][j + 1] = true
+            (Some(a), Some(b)) if a == b || a == b'?' || b == b'?' => {
+                reached[i + 1][j + 1] = Some((i, j, Some(if a == b'?' { b } else { a })));
             }
             _ => {}
         }
     }
-    reached[one.len()][two.len()]
+    let mut path = Vec::new();
+    let mut at = (one.len(), two.len());
+    while at != (0, 0) {
+        let (i, j, byte) = reached[at.0][at.1]?;
+        path.extend(byte.map(|it| if b"*?".contains(&it) { 'a' } else { char::from(it) }));
+        at = (i, j);
+    }
+    Some(['/'].iter().chain(path.iter().rev()).collect())
 }
 
 fn bytes(pattern: &str) -> &[u8] {

@@ -1,10 +1,10 @@
 //! Behaviors that never get the requests they are written for: an earlier pattern takes them, or
 //! their own matches no path.
 
-use model::behavior::{PathPattern, ViewerProtocolPolicy};
 use model::{CacheBehavior, Distribution};
 
 use crate::Warnings;
+use crate::behavior_guards::{Guard, pattern};
 use crate::pattern::{covers, overlap};
 use crate::placeholders::named_segment;
 
@@ -21,13 +21,15 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             let cause = format!("\"{given}\" never applies, since {}", takes_all(first, wide));
             let advice = format!("list it before \"{}\"", pattern(wide));
             report(warnings, key, &cause, lost_protection(behavior, wide), &advice);
-        } else if let Some(open) = listed[..at].iter().find(|other| bypasses(other, behavior)) {
-            let open = pattern(open);
+        } else if let Some(open) = listed[..at].iter().position(|it| bypasses(site, it, behavior)) {
+            // A document cannot say whether that is on purpose. A file must.
+            let key = format!("cache_behaviors[{open}].trusted_key_groups");
+            let open = pattern(&listed[open]);
             let message = format!(
                 "paths that match both \"{given}\" and the earlier \"{open}\" need no signature: \
-                 list it before \"{open}\""
+                 list \"{given}\" first, unless that is intended"
             );
-            warnings.add_as(!site.cloudfront_statuses, key, message);
+            warnings.add(key, message);
         }
     }
     default_behavior(site, warnings);
@@ -59,10 +61,6 @@ fn report(warnings: &mut Warnings, key: String, cause: &str, lost: Option<&str>,
 
 fn takes_all(at: usize, wide: &CacheBehavior) -> String {
     format!("cache_behaviors[{at}] (\"{}\") matches first", pattern(wide))
-}
-
-fn pattern(behavior: &CacheBehavior) -> &str {
-    behavior.path_pattern.as_ref().map_or("*", PathPattern::as_str)
 }
 
 fn first_covering<'a>(
@@ -117,44 +115,19 @@ fn without_dot_segments(given: &str) -> String {
 
 /// The protection that `meant` asks for, and that `serving` does not give.
 fn lost_protection(meant: &CacheBehavior, serving: &CacheBehavior) -> Option<&'static str> {
-    if serving.fixed_response.is_some() {
-        return None;
-    }
-    let function = |of: &CacheBehavior| of.functions.as_ref()?.viewer_request.clone();
-    let (groups, accepted) = (&meant.trusted_key_groups, &serving.trusted_key_groups);
-    let trusts_others = accepted.is_empty() || accepted.iter().any(|one| !groups.contains(one));
-    let losses = [
-        (!groups.is_empty() && trusts_others, "its trusted_key_groups"),
-        (
-            meant.fixed_response.as_ref().is_some_and(|fixed| fixed.response_code >= 400),
-            "the fixed_response that blocks them",
-        ),
-        (
-            function(meant).is_some() && function(meant) != function(serving),
-            "its viewer_request function, which may check access",
-        ),
-        (
-            meant.field_level_encryption.is_some() && serving.field_level_encryption.is_none(),
-            "its field_level_encryption",
-        ),
-        (
-            meant.viewer_protocol_policy == ViewerProtocolPolicy::HttpsOnly
-                && serving.viewer_protocol_policy == ViewerProtocolPolicy::AllowAll,
-            "its https-only",
-        ),
-        (
-            serving.cache_policy.dangerously_cache_private
-                && !meant.cache_policy.dangerously_cache_private,
-            "its cache_policy, which keeps private responses out of the cache",
-        ),
-    ];
-    losses.into_iter().find(|(is_lost, _)| *is_lost).map(|(_, what)| what)
+    let shares_private = serving.fixed_response.is_none()
+        && serving.cache_policy.dangerously_cache_private
+        && !meant.cache_policy.dangerously_cache_private;
+    let policy = "its cache_policy, which keeps private responses out of the cache";
+    let guard = Guard::ALL.into_iter().find(|guard| guard.is_lost(meant, serving));
+    guard.map(Guard::description).or(shares_private.then_some(policy))
 }
 
 /// Whether `earlier` serves some paths of `signed` to anybody, as `*.jpg` does with `/private/*`.
-/// A pattern within that of `signed` is a deliberate exception.
-fn bypasses(earlier: &CacheBehavior, signed: &CacheBehavior) -> bool {
+/// A pattern within that of `signed` is a deliberate exception, as is one from the site's own groups.
+fn bypasses(site: &Distribution, earlier: &CacheBehavior, signed: &CacheBehavior) -> bool {
     !signed.trusted_key_groups.is_empty()
+        && signed.trusted_key_groups != site.default_cache_behavior.trusted_key_groups
         && earlier.trusted_key_groups.is_empty()
         && earlier.fixed_response.is_none()
         && overlap(pattern(earlier), pattern(signed))

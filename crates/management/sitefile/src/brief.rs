@@ -1,16 +1,16 @@
-//! The shortest form of a document that still means the same: without defaults, with the URL of
-//! a single origin, and with the names of managed policies.
+//! The shortest form of a document that still means the same: without defaults, and with the names
+//! of managed policies.
 //!
 //! Nothing here knows a default: a key is left out if the rest is read as the same document.
 
 use model::Distribution;
-use model::resource::{Document, Kind};
+use model::resource::Document;
 use toml::{Table, Value};
 
 use crate::written::Error;
 
 /// The shortest form of `document`.
-pub fn brief(document: &Document) -> Result<Value, Error> {
+pub(crate) fn brief(document: &Document) -> Result<Value, Error> {
     // Rules and redirects are short already, and too many to try without each of their keys.
     match document {
         Document::RedirectList(_) => return Ok(Value::try_from(document)?),
@@ -38,37 +38,32 @@ pub enum Spelling {
     Distribution,
 }
 
-/// The site's file with these tables.
-pub fn file(
-    tables: impl IntoIterator<Item = (Kind, Value)>,
-    spelling: Spelling,
-) -> Result<String, Error> {
-    let text = |(kind, mut table): (Kind, Value)| {
-        name_plain_http(&mut table);
-        let (section, table) = match (kind, spelling, table) {
-            (Kind::Distribution, Spelling::Site, Value::Table(site)) => {
-                let domains =
-                    site.get("aliases").map(|it| with(&site, "aliases", "domains", it.clone()));
-                ("site", domains.unwrap_or(site).into())
-            }
-            (.., table) => (kind.name(), table),
-        };
-        toml::to_string(&Table::from_iter([(section.to_owned(), vec![table].into())]))
-    };
-    Ok(tables.into_iter().map(text).collect::<Result<Vec<_>, _>>()?.join("\n"))
+impl Spelling {
+    /// The name of a site's section.
+    pub(crate) fn section(self) -> &'static str {
+        match self {
+            Spelling::Site => "site",
+            Spelling::Distribution => "distribution",
+        }
+    }
+
+    /// The table of a site in these words.
+    pub(crate) fn apply(self, site: Table) -> Table {
+        match site.get("aliases").filter(|_| self == Spelling::Site) {
+            Some(domains) => with(&site, "aliases", "domains", domains.clone()),
+            None => site,
+        }
+    }
 }
 
-/// A document omits `http-only`, but in a file the default of a signed origin is HTTPS.
-fn name_plain_http(site: &mut Value) {
-    let origins = site.get_mut("origins").and_then(Value::as_array_mut).into_iter().flatten();
-    for origin in origins.filter_map(Value::as_table_mut).filter(|it| it.contains_key("access")) {
-        origin.entry("protocol_policy").or_insert("http-only".into());
-    }
+/// The text of `table`, as an item of the list `name`.
+pub(crate) fn section(name: &str, table: Table) -> Result<String, Error> {
+    Ok(toml::to_string(&Table::from_iter([(name.to_owned(), vec![table].into())]))?)
 }
 
 /// `value` without what it does not need. `is_same` says whether the document stays the same
 /// with another value in its place.
-fn shortened(value: Value, is_same: &dyn Fn(Value) -> bool) -> Value {
+pub(crate) fn shortened(value: Value, is_same: &dyn Fn(Value) -> bool) -> Value {
     match value {
         Value::Table(mut table) => {
             for key in table.keys().cloned().collect::<Vec<_>>() {
@@ -104,9 +99,6 @@ fn shorter(table: &Table, key: &str) -> Vec<Table> {
     let mut without = table.clone();
     without.remove(key);
     let short = match key {
-        "origins" => {
-            url(&table[key]).map(|url| with(table, key, "origin", url)).into_iter().collect()
-        }
         "cache_policy" | "origin_request_policy" => {
             let names = model::policy::managed_names();
             names.map(|name| with(table, key, key, name.into())).collect()
@@ -114,16 +106,6 @@ fn shorter(table: &Table, key: &str) -> Vec<Table> {
         _ => Vec::new(),
     };
     [vec![without], short].concat()
-}
-
-/// The URL of the first origin.
-fn url(origins: &Value) -> Option<Value> {
-    let origin = origins.get(0)?;
-    let (host, port) = (origin.get("domain_name")?.as_str()?, origin.get("http_port")?);
-    match port.as_integer()? {
-        80 => Some(format!("http://{host}").into()),
-        port => Some(format!("http://{host}:{port}").into()),
-    }
 }
 
 /// `table` with another key and value in the place of `key`.
@@ -139,7 +121,7 @@ fn with(table: &Table, key: &str, new_key: &str, value: Value) -> Table {
 mod tests {
     use model::Distribution;
 
-    use crate::site::Site;
+    use crate::{Mesh, Site, print};
 
     use super::*;
 
@@ -147,16 +129,15 @@ mod tests {
     fn check(written: &str, expect: &str) {
         let read = |text: &str| Site::parse(text).unwrap().distribution;
         let given = read(&format!("[[distribution]]\n{written}"));
-        let mut file = Table::new();
-        file.insert("distribution".into(), vec![brief(&given[0].clone().into()).unwrap()].into());
-        let text = toml::to_string(&file).unwrap();
+        let text =
+            print(&given[0].clone().into(), Spelling::Distribution, &Mesh::default()).unwrap();
         assert_eq!(text, format!("[[distribution]]\n{expect}"));
         assert_eq!(read(&text), given);
     }
 
     #[test]
     fn only_what_differs_from_the_defaults_is_left() {
-        let short = "name = \"shop\"\norigin = \"http://127.0.0.1:3000\"\n";
+        let short = "name = \"shop\"\norigin = \"http://127.0.0.1:3000 via=*\"\n";
         check(short, short);
         check(
             "name = \"shop\"\naliases = [\"*\"]\nmerge_slashes = false\n\
@@ -175,8 +156,8 @@ mod tests {
                  access = {{ kind = 's3', region = 'eu', credentials = 'env' }}"
             );
             let given = Site::parse(&text).unwrap().distribution;
-            let table = brief(&given[0].clone().into()).unwrap();
-            let written = file([(Kind::Distribution, table)], Spelling::Site).unwrap();
+            let written =
+                print(&given[0].clone().into(), Spelling::Site, &Mesh::default()).unwrap();
             assert_eq!(Site::parse(&written).unwrap().distribution, given, "{written}");
         }
     }

@@ -94,7 +94,9 @@ mod tests {
             provider("kind = 'rfc2136'\nserver = 'ns.example'\nkey_file = 'none'"),
             provider("kind = 'route53'\nkey_env = 'SHOAL_UNSET'"),
             provider("kind = 'cloudflare'\ntoken_file = 'none'"),
-            site("origins = { domain_name = 'a', custom_headers = { name = 'A', value_file = 'none' } }"),
+            site(
+                "origins = { domain_name = 'a', custom_headers = { name = 'A', value_file = 'none' } }",
+            ),
             site("origin = 'a'\nrules.basic_auth.htpasswd_file = 'none'"),
             site("origin = 'a'\nrules.jwt = { secret_file = 'none', algorithm = 'HS256' }"),
         ] {

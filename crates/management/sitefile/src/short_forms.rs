@@ -1,10 +1,8 @@
 //! The short forms of a site's file: `[[site]]`, `domains`, `https` and `cache`. They are replaced
 //! by the keys that the mesh stores. So is the default protocol of a signed origin.
 
-use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::fmt::Display;
-use std::ops::Range;
 
 use model::behavior::PathPattern;
 use model::duration;
@@ -13,23 +11,31 @@ use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
 use crate::contents::{Unusable, tables};
+use crate::layers::key;
 
-/// Expands them in `root`, the table of a site's file. Returns the indexes of the sites that have
-/// `https = true`.
-pub(crate) fn expand(root: &mut DeTable<'_>) -> Result<Vec<usize>, Unusable> {
+/// How a site is written.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Form {
+    /// As `[[site]]`, and not as `[[distribution]]`.
+    pub(crate) is_site: bool,
+    /// With `https = true`.
+    pub(crate) has_https: bool,
+}
+
+/// Expands them in `root`, the table of a site's file. Returns the form of each site.
+pub(crate) fn expand(root: &mut DeTable<'_>) -> Result<Vec<Form>, Unusable> {
+    let distributions = tables(root, "distribution").count();
     if let Some(sites) = root.remove("site") {
         append(root, "distribution", sites);
     }
-    let mut with_https = Vec::new();
+    let mut forms = Vec::new();
     for (at, site) in tables(root, "distribution") {
         let within = |bad: Unusable| bad.within(&format!("distribution[{at}]"));
         domains(site).and_then(|()| cache(site)).map_err(within)?;
         signed_origins(site);
-        if https(site).map_err(within)? {
-            with_https.push(at);
-        }
+        forms.push(Form { is_site: at >= distributions, has_https: https(site).map_err(within)? });
     }
-    Ok(with_https)
+    Ok(forms)
 }
 
 fn domains(site: &mut DeTable<'_>) -> Result<(), Unusable> {
@@ -40,7 +46,7 @@ fn domains(site: &mut DeTable<'_>) -> Result<(), Unusable> {
     }
 }
 
-/// The site's own values for the keys that it stands for stay.
+/// The site's own choice of a certificate stays. The redirect lies under each behavior.
 fn https(site: &mut DeTable<'_>) -> Result<bool, Unusable> {
     let Some(given) = site.remove("https") else { return Ok(false) };
     let span = given.span();
@@ -53,21 +59,11 @@ fn https(site: &mut DeTable<'_>) -> Result<bool, Unusable> {
         }
         Some(true) => {}
     }
-    let set = |table: &mut DeTable<'_>, name, value: &'static str| {
-        let value = Spanned::new(span.clone(), DeValue::String(value.into()));
-        table.entry(key(name, &span)).or_insert(value);
-    };
-    for (table, name, value) in [
-        ("viewer_certificate", "certificate", "auto"),
-        ("default_cache_behavior", "viewer_protocol_policy", "redirect-to-https"),
-    ] {
-        let empty = Spanned::new(span.clone(), DeValue::Table(DeTable::new()));
-        if let DeValue::Table(table) = site.entry(key(table, &span)).or_insert(empty).get_mut() {
-            set(table, name, value);
-        }
-    }
-    for (_, behavior) in tables(site, "cache_behaviors") {
-        set(behavior, "viewer_protocol_policy", "redirect-to-https");
+    let empty = Spanned::new(span.clone(), DeValue::Table(DeTable::new()));
+    let terms = site.entry(key("viewer_certificate", &span)).or_insert(empty);
+    if let DeValue::Table(terms) = terms.get_mut() {
+        let auto = Spanned::new(span.clone(), DeValue::String("auto".into()));
+        terms.entry(key("certificate", &span)).or_insert(auto);
     }
     Ok(true)
 }
@@ -129,10 +125,6 @@ fn append<'i>(table: &mut DeTable<'i>, name: &'static str, more: Spanned<DeValue
     }
 }
 
-fn key(name: &'static str, span: &Range<usize>) -> Spanned<Cow<'static, str>> {
-    Spanned::new(span.clone(), Cow::Borrowed(name))
-}
-
 fn unusable(key: &str, problem: &str) -> Unusable {
     Unusable { key: key.to_owned(), problem: problem.to_owned() }
 }
@@ -152,7 +144,7 @@ mod tests {
         same(
             "[[site]]\nname = 'a'\ndomains = 'a.example'\norigin = 'localhost:3000'\nhttps = true\n\
              cache = { '/*' = 60, '/static/*' = '1d' }\ncache_behaviors.path_pattern = '/b'",
-            "[[distribution]]\nname = 'a'\naliases = ['a.example']\n\
+            "[[site]]\nname = 'a'\naliases = ['a.example']\n\
              origin = 'http://localhost:3000'\nviewer_certificate.certificate = 'auto'\n\
              default_cache_behavior.viewer_protocol_policy = 'redirect-to-https'\n\
              cache_behaviors = [{ path_pattern = '/b', viewer_protocol_policy = 'redirect-to-https' }]\n\
@@ -169,7 +161,7 @@ mod tests {
              collapse_timeout_ms = '2s', cookies.whitelist = 'id' }\n\
              rules = [{ bandwidth_limit.bytes_per_second = '1M' }, { rate_limit = { requests = 1, per = 5 } },\
              { request_headers.set = { ttl_seconds = '1m' } }]",
-            "[[distribution]]\nname = 'a'\norigin = 'http://127.0.0.1:3000'\nignore_cookies = ['x']\n\
+            "[[site]]\nname = 'a'\norigin = 'http://127.0.0.1:3000'\nignore_cookies = ['x']\n\
              default_cache_behavior.cache_policy = { default_ttl_seconds = 600, \
              collapse_timeout_ms = 2000, cookies.whitelist = ['id'] }\n\
              rules = [{ bandwidth_limit.bytes_per_second = 1048576 }, { rate_limit = { requests = 1, per = '5' } },\

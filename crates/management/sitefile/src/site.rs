@@ -8,14 +8,15 @@ use std::path::Path;
 use control::Refusal;
 use model::distribution::Misfit;
 use model::resource::{self, Document};
-use model::{Distribution, DistributionName};
+use model::{CachePolicy, Distribution, DistributionName};
 use serde::Serialize;
 
 use super::acme::Acme;
 use super::screening::{self, Authorize};
 use super::sources::Sources;
 use super::{aliases, contents, rule_files, secrets, short_forms, spelling};
-use crate::preset;
+use crate::expansion::Expansion;
+use crate::preset::Preset;
 use crate::schema::SITE;
 use crate::written::{self, Error, Mistake};
 
@@ -34,9 +35,9 @@ pub struct Site {
     /// The sites whose `https = true` orders certificates.
     #[serde(skip)]
     pub with_https: Vec<DistributionName>,
-    /// The keys `http_version` and `compress` that a site leaves to their defaults, with their paths.
+    /// For each of the distributions, what the mesh must still decide or check.
     #[serde(skip)]
-    pub unnamed: Vec<(DistributionName, String)>,
+    pub expansions: Vec<Expansion>,
     /// Its settings that do not do what they say, each with its place.
     #[serde(skip)]
     pub warnings: Vec<Mistake>,
@@ -82,34 +83,52 @@ impl Site {
         Site::parse_with(text, Sources::Beside(beside), &|_| Ok(()))
     }
 
-    fn parse_with(
+    /// The only site in `text`, which may have what an earlier release has accepted.
+    pub(crate) fn parse_unchecked(text: &str) -> Result<(Distribution, Expansion), Mistake> {
+        let (mut site, _) = Site::expand(text, Sources::None, &|_| Ok(()))?;
+        Ok(site.distribution.pop().zip(site.expansions.pop()).expect("the text has a site"))
+    }
+
+    /// Reads `text` with all that it leaves out or names. Also returns warnings, each with its key.
+    fn expand(
         text: &str,
         sources: Sources<'_>,
         authorize: Authorize<'_>,
-    ) -> Result<Site, Mistake> {
+    ) -> Result<(Site, Vec<(String, String)>), Mistake> {
         let mistake = |bad: contents::Unusable| Mistake::at(text, bad.key, bad.problem);
         let mut literals = Vec::new();
         let mut parsed = written::parse(text)?;
         let root = parsed.get_mut();
         SITE.wrap_lists(root);
-        let with_https = short_forms::expand(root).map_err(mistake)?;
+        let forms = short_forms::expand(root).map_err(mistake)?;
         SITE.convert_units(root, &mut literals).map_err(mistake)?;
         spelling::correct(root);
-        let mut presets = preset::expand(root, text)?;
+        let expansions =
+            contents::tables(root, "distribution").zip(forms).map(|((at, site), form)| {
+                Expansion::of(site, form).map_err(|bad| bad.within(&format!("distribution[{at}]")))
+            });
+        let expansions = expansions.collect::<Result<Vec<_>, _>>().map_err(mistake)?;
         screening::check(root, authorize).map_err(mistake)?;
         let mut warnings = aliases::reduce(root).map_err(mistake)?;
         secrets::read(root, sources).map_err(mistake)?;
         warnings.extend(rule_files::read(root, sources).map_err(mistake)?);
         contents::read(root, sources).map_err(mistake)?;
-        let unnamed = unnamed_keys(root);
         let mut site: Site = written::read(text, parsed)?;
-        site.unnamed = unnamed
-            .into_iter()
-            .map(|(at, key)| (site.distribution[at].name.clone(), key))
-            .collect();
-        let sites = with_https.into_iter().map(|at| &site.distribution[at]);
-        let ordering = sites.filter(|one| one.orders_certificates());
-        site.with_https = ordering.map(|one| one.name.clone()).collect();
+        for (one, expansion) in site.distribution.iter_mut().zip(&expansions) {
+            expansion.complete(one);
+            if expansion.form.has_https && one.orders_certificates() {
+                site.with_https.push(one.name.clone());
+            }
+        }
+        Ok((Site { expansions, ..site }, warnings))
+    }
+
+    fn parse_with(
+        text: &str,
+        sources: Sources<'_>,
+        authorize: Authorize<'_>,
+    ) -> Result<Site, Mistake> {
+        let (mut site, mut warnings) = Site::expand(text, sources, authorize)?;
         if site.distribution.is_empty() && site.acme.is_none() && site.definitions.is_empty() {
             let problem = "no site in it: expected at least one [[site]] with a name and an origin";
             return Err(Mistake::at(text, String::new(), problem.into()));
@@ -117,14 +136,22 @@ impl Site {
         let mistake = |misfit: Misfit| Mistake::at(text, misfit.key, misfit.problem);
         site.acme.as_ref().map_or(Ok(()), Acme::check).map_err(mistake)?;
         warnings.extend(site.prepare_definitions().map_err(mistake)?);
-        for (at, one) in site.distribution.iter_mut().enumerate() {
+        let policies = Vec::from_iter(site.definitions.iter().filter_map(cache_policy));
+        for (at, (one, expansion)) in site.distribution.iter_mut().zip(&site.expansions).enumerate()
+        {
             let within = |key: &str| format!("distribution[{at}].{}", as_written(key, text));
-            let found = lint::prepare(one)
-                .map_err(|misfit| Mistake::at(text, within(&misfit.key), misfit.problem))?;
-            warnings.extend(found.into_iter().map(|it| (within(&it.key), it.message)));
+            let mistake = |misfit: Misfit| Mistake::at(text, within(&misfit.key), misfit.problem);
+            let found = lint::prepare(one).map_err(mistake)?;
+            expansion.check_guards(one).map_err(mistake)?;
+            if !expansion.inherited_policies(one).is_empty() {
+                policies
+                    .iter()
+                    .try_for_each(|it| expansion.check_policy(one, it))
+                    .map_err(mistake)?;
+            }
+            let found = found.into_iter().filter(|it| !expansion.excuses(&it.key));
+            warnings.extend(found.map(|it| (within(&it.key), it.message)));
         }
-        warnings.retain(|(key, _)| !presets.has_added(key));
-        warnings.append(&mut presets.warnings);
         match control::check_together(&site.distribution) {
             Ok(()) => Ok(Site { warnings: Mistake::all_at(text, warnings), ..site }),
             Err(refusal) => Err(site.mistake(text, refusal)),
@@ -176,6 +203,26 @@ impl Site {
     }
 }
 
+/// The `[[site]]` with the name, domains and origins of `plain`, and no other key but `preset`.
+pub fn with_defaults(plain: Distribution, preset: Option<Preset>) -> Result<Distribution, Error> {
+    let mut keys = toml::toml! { name = "site" origin = "http://origin" };
+    keys.extend(preset.map(toml::Value::try_from).transpose()?.map(|it| ("preset".to_owned(), it)));
+    let parsed = Site::parse_unchecked(&format!("[[site]]\n{keys}"));
+    let (site, expansion) = parsed.map_err(|it| Error::Mistake("preset".into(), it.into()))?;
+    let Distribution { name, aliases, origins, .. } = plain;
+    let mut site = Distribution { name, aliases, origins, ..site };
+    expansion.complete(&mut site);
+    Ok(site)
+}
+
+/// The cache policy that `document` is, if it is one.
+pub fn cache_policy(document: &Document) -> Option<&CachePolicy> {
+    match document {
+        Document::CachePolicy(named) => Some(named.policy()),
+        _ => None,
+    }
+}
+
 /// What messages call `file`.
 pub fn name_of(file: &Path) -> String {
     if file == Path::new("-") { text::STDIN.to_owned() } else { file.display().to_string() }
@@ -187,22 +234,6 @@ fn as_written(key: &str, text: &str) -> String {
         Some(origin) if text.contains("ca_file") => format!("{origin}.ca_file"),
         Some(_) | None => key.to_owned(),
     }
-}
-
-/// See [`Site::unnamed`]. Sites are given by their index.
-fn unnamed_keys(root: &mut toml::de::DeTable<'_>) -> Vec<(usize, String)> {
-    let mut found = Vec::new();
-    for (at, site) in contents::tables(root, "distribution") {
-        let default =
-            site.get("default_cache_behavior").and_then(|it| it.get_ref().get("compress"));
-        found.extend(default.is_none().then(|| (at, "default_cache_behavior.compress".to_owned())));
-        found.extend((!site.contains_key("http_version")).then(|| (at, "http_version".to_owned())));
-        let behaviors = contents::tables(site, "cache_behaviors")
-            .filter(|(_, it)| !it.contains_key("compress"));
-        found
-            .extend(behaviors.map(|(index, _)| (at, format!("cache_behaviors[{index}].compress"))));
-    }
-    found
 }
 
 #[cfg(test)]

@@ -125,6 +125,19 @@ impl Admin {
         Admin { url, token_file: config.admin.token_file.clone(), ca_file }
     }
 
+    /// The mesh with this `status`, as a command on this machine sees it.
+    pub(crate) fn mesh(&self, status: &manage::view::Status) -> sitefile::Mesh {
+        let is_own = |address: SocketAddr| {
+            address.ip().is_loopback() || std::net::UdpSocket::bind((address.ip(), 0)).is_ok()
+        };
+        let host = self.url.host.replace("localhost", "127.0.0.1");
+        let is_asked_here = host.parse().is_ok_and(is_own);
+        sitefile::Mesh::of(status, &|node| match is_asked_here {
+            true => node.name == status.node,
+            false => !node.address.ip().is_loopback() && is_own(node.address),
+        })
+    }
+
     /// The file with the token, if one was given.
     pub(crate) fn token_file(&self) -> Option<&Path> {
         self.token_file.as_deref()

@@ -158,7 +158,8 @@ pub struct Distribution {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub client_roots: Option<ClientRoots>,
-    /// The HTTP versions for viewers with TLS, besides HTTP/1.1. The default is `http2`.
+    /// The HTTP versions for viewers with TLS, besides HTTP/1.1. The default is `http2`, and in a
+    /// `[[site]]` `http2and3`.
     #[serde(default)]
     pub http_version: Option<HttpVersion>,
     /// Allows or blocks viewers by country. By default, all are allowed.

@@ -57,7 +57,7 @@ pub struct Origin {
     /// `https_port`.
     pub domain_name: String,
     /// The nodes and regions that connect to it; all other nodes reach it through them. By default,
-    /// every node connects to it.
+    /// every node connects to it. In a file, a loopback origin stays on its machine, and `*` is every node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, max_items = 16))]
     pub via: Vec<NodeName>,
@@ -87,7 +87,8 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_path: Option<OriginPath>,
     /// Whether a `Location` that leads to the origin is rewritten to the viewer's URL: without
-    /// `origin_path`, and without the origin's own name and port.
+    /// `origin_path`, and without the origin's own name and port. In a `[[site]]` without
+    /// `aliases_share_cache`, the default is `true`.
     #[serde(default, skip_serializing_if = "is_not")]
     pub rewrite_location: bool,
     /// The hosts to which redirects of `GET` and `HEAD` are followed, such as `*.s3.amazonaws.com`

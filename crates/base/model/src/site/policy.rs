@@ -60,7 +60,7 @@ pub struct CachePolicy {
     /// `stale-while-revalidate`.
     pub stale_while_revalidate_seconds: u32,
     /// How long a stale response may be served when the origin fails, unless the origin sets
-    /// `stale-if-error`.
+    /// `stale-if-error`. It also holds with `s-maxage`, and keeps dynamic pages for that purpose.
     pub stale_if_error_seconds: u32,
     /// Headers that replace `Cache-Control` for this cache (RFC 9213), the most specific first.
     pub cache_control_targets: Vec<FieldName>,

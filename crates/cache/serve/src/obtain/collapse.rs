@@ -52,7 +52,8 @@ pub(super) fn join(
         |id| world.fills.marks.hedged.add((request.key, id), (), world.host.now(), HIT_FOR_MISS);
     let hedge_id = hedge_id.filter(|_| wanted.key.tier == Tier::Shield);
     let is_first = || if hedge_id.is_none_or(is_new) { Ok(()) } else { fail(Failure::Duplicate) };
-    let dynamic = found.copy().filter(|it| it.terms.lifetime.is_zero() && it.terms.stale_if_error.is_some());
+    let dynamic =
+        found.copy().filter(|it| it.terms.lifetime.is_zero() && it.terms.stale_if_error.is_some());
     let is_alone = matches!(coalescing, Coalescing::Alone) && !attempt.shares_reload();
     if is_alone || dynamic.is_some_and(|copy| request.is_fallback(&copy.object.head.unpacked())) {
         return is_first().map(|()| Collapsed::Lead(wanted.lead_alone(world)));

@@ -214,12 +214,8 @@ fn run(preset: Option<Preset>, policy: &Value, is_flat: bool, file: Resource, cr
         false => (Lab::three_tiers(), ["e1"; 3]),
     };
     lab.configure(|site| {
-        if let Some(preset) = preset {
-            let aliases = site.aliases.clone();
-            site.origins[0].id = "origin".into();
-            *site = preset.apply(site.clone()).unwrap();
-            site.aliases = aliases;
-        }
+        site.origins[0].id = "origin".into();
+        *site = sitefile::with_defaults(site.clone(), preset).unwrap();
         let mut keys = serde_json::to_value(&*site).unwrap();
         keys["default_cache_behavior"]["origin_request_policy"] = policy.clone();
         *site = serde_json::from_value(keys).unwrap();

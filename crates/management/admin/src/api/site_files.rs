@@ -6,9 +6,10 @@ use manage::view::{
     SiteCheckRequest, SiteFile, SiteFileReport,
 };
 use manage::{Error, Session};
-use model::resource::{Document, Kind};
+use model::distribution::Misfit;
+use model::resource::{Document, Key, Kind};
 use serde::Deserialize;
-use sitefile::{Mistake, Site, Spelling};
+use sitefile::{Mesh, Mistake, Site, Spelling};
 use tokio::task::spawn_blocking;
 use utoipa::IntoParams;
 
@@ -24,7 +25,7 @@ pub(super) fn routes() -> Routes {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct TomlQuery {
-    /// Write `[[site]]` with `domains`, and not `[[site]]` with `aliases`.
+    /// Write `[[site]]` with `domains`, and not `[[distribution]]` with `aliases`.
     #[serde(default)]
     as_site: bool,
 }
@@ -52,8 +53,8 @@ async fn read_toml(
         return Err(Error::Invalid(format!("kind: {kind} cannot stand in a site's file")).into());
     }
     let spelling = if query.as_site { Spelling::Site } else { Spelling::Distribution };
-    let toml =
-        blocking(move || sitefile::file([(kind, sitefile::brief(&document)?)], spelling)).await;
+    let mesh = mesh(&session);
+    let toml = blocking(move || sitefile::print(&document, spelling, &mesh)).await;
     let toml = toml.map_err(|error| Error::Unacceptable(error.to_string()))?;
     Ok(Json(ResourceToml { version, toml }))
 }
@@ -73,9 +74,13 @@ async fn check_site_file(
     Given(file): Given<SiteFile>,
 ) -> Json<SiteFileReport> {
     let (own, text) = (session.clone(), file.toml.clone());
-    let site = match blocking(move || parse(&own, &text)).await {
+    let mut site = match blocking(move || parse(&own, &text)).await {
         Ok(site) => site,
         Err(error) => return Json(failed(error)),
+    };
+    let closed = match settle(&session, &mut site) {
+        Ok(closed) => closed,
+        Err(misfit) => return Json(failed(locate(&file.toml, misfit.to_string()))),
     };
     let sites: Vec<_> = site.distribution.into_iter().map(Document::from).collect();
     let of_mesh = session.mesh_warnings(&sites, &site.definitions).await;
@@ -83,7 +88,7 @@ async fn check_site_file(
     if let Err(refusal) = session.check_planned(&changes).await {
         return Json(failed(locate(&file.toml, Problem::from(refusal).detail)));
     }
-    let of_mesh = of_mesh.into_iter().map(|message| locate(&file.toml, message));
+    let of_mesh = closed.into_iter().chain(of_mesh).map(|message| locate(&file.toml, message));
     let warnings = site.warnings.iter().map(diagnostic).chain(of_mesh).collect();
     Json(SiteFileReport { error: None, warnings, changes })
 }
@@ -145,6 +150,34 @@ fn parse(session: &Session, text: &str) -> Result<Site, Diagnostic> {
         return Err(Diagnostic { line, column: 1, message: message.to_owned() });
     }
     Ok(site)
+}
+
+/// The mesh for somebody who sits at this node.
+fn mesh(session: &Session) -> Mesh {
+    let status = session.status();
+    Mesh::of(&status, &|node| node.name == status.node)
+}
+
+/// Completes the sites of `file` for the mesh. Returns the paths that inheritance would close.
+fn settle(session: &Session, file: &mut Site) -> Result<Vec<String>, Misfit> {
+    let mesh = mesh(session);
+    let stored = |key: Key| session.document(key).ok().map(|(_, document)| document);
+    let mut closed = Vec::new();
+    for (site, expansion) in file.distribution.iter_mut().zip(&file.expansions) {
+        let old = stored(Key::from(&site.name));
+        let old = old.as_ref().and_then(Document::as_distribution).map(AsRef::as_ref);
+        expansion.settle(site, old, &mesh)?;
+        closed.extend(old.iter().flat_map(|old| expansion.closed_paths(site, old)));
+        for (_, name) in expansion.inherited_policies(site) {
+            let Ok(key) = Key::new(Kind::CachePolicy, name.as_str()) else { continue };
+            let is_given = file.definitions.iter().any(|it| it.key() == key);
+            let policy = stored(key).filter(|_| !is_given);
+            if let Some(policy) = policy.as_ref().and_then(sitefile::cache_policy) {
+                expansion.check_policy(site, policy)?;
+            }
+        }
+    }
+    Ok(closed)
 }
 
 fn failed(error: Diagnostic) -> SiteFileReport {

@@ -76,8 +76,8 @@ fn pattern_that_matches_nothing_names_the_one_to_write() {
 }
 
 #[test]
-fn open_pattern_across_a_signed_one_is_refused() {
-    let expect = "error…\"/private/*\" and the earlier \"*.jpg\" need no signature";
+fn open_pattern_across_a_signed_one_gets_a_warning() {
+    let expect = "warning…\"/private/*\" and the earlier \"*.jpg\" need no signature";
     check(&listed(&[("*.jpg", ""), ("/private/*", SIGNED)]), expect);
     check(&listed(&[("/private/preview/*", ""), ("/private/*", SIGNED)]), "");
     check(&listed(&[("/public/*", ""), ("/private/*", SIGNED)]), "");

@@ -9,8 +9,7 @@ use super::*;
 use crate::site::Site;
 
 fn read(preset: &str, rest: &str) -> (Distribution, Vec<String>) {
-    let text =
-        format!("[[distribution]]\nname = 'a'\norigin = 'http://app'\npreset = '{preset}'\n{rest}");
+    let text = format!("[[site]]\nname = 'a'\norigin = 'http://app'\npreset = '{preset}'\n{rest}");
     let mut site = Site::parse(&text).unwrap();
     let warnings = site.warnings_in(Path::new("site.toml"));
     (site.distribution.remove(0), warnings)
@@ -23,7 +22,7 @@ fn presets_are_plain_settings_that_trust_nobody() {
         assert_eq!(lint::inspect(&site), [], "{name}");
         assert!(!site.purging.has_senders(), "{name}");
         let plain = Distribution::of_origin(site.name.clone(), "http://app").unwrap();
-        assert_eq!(preset.apply(plain).unwrap(), site, "{name}");
+        assert_eq!(crate::with_defaults(plain, Some(*preset)).unwrap(), site, "{name}");
         for (_, behavior) in site.behaviors() {
             let queries = &behavior.cache_policy.query_strings;
             let keyed = ["utm_source", "gclid", "CMCD", "_HLS_msn", "p"].map(|it| queries.has(it));
@@ -35,7 +34,7 @@ fn presets_are_plain_settings_that_trust_nobody() {
 #[test]
 fn own_keys_override_and_the_others_stay() {
     let own = "purging = { allow_from = ['192.0.2.7'], get_prefix = false }\n\
-        [distribution.default_cache_behavior]\ncompress = false\n\
+        [site.default_cache_behavior]\ncompress = false\n\
         cache_policy = { default_ttl_seconds = 5, query_strings.whitelist = ['p'] }";
     let (site, warnings) = read("wordpress", own);
     let behavior = &site.default_cache_behavior;
@@ -54,7 +53,7 @@ fn nextjs_url_is_on_unless_the_site_turns_it_off() {
 
 #[test]
 fn behaviors_of_the_site_keep_the_bypass_but_not_the_fallback() {
-    let own = "[[distribution.cache_behaviors]]\npath_pattern = '/x/*'\n\
+    let own = "[[site.cache_behaviors]]\npath_pattern = '/x/*'\n\
         cache_policy.max_ttl_seconds = 0";
     let (site, warnings) = read("spa", own);
     assert_eq!(site.cache_behaviors[0].bypass, site.default_cache_behavior.bypass);
@@ -65,7 +64,7 @@ fn behaviors_of_the_site_keep_the_bypass_but_not_the_fallback() {
 #[test]
 fn behaviors_of_the_site_inherit_its_own_bypass() {
     let own = "default_cache_behavior.bypass.cookies = ['mine']\n\
-        [[distribution.cache_behaviors]]\npath_pattern = '/x/*'";
+        [[site.cache_behaviors]]\npath_pattern = '/x/*'";
     let (site, _) = read("spa", own);
     assert_eq!(site.cache_behaviors[0].bypass.cookies[0].as_str(), "mine");
     assert_eq!(site.cache_behaviors[0].bypass, site.default_cache_behavior.bypass);
@@ -75,21 +74,46 @@ fn behaviors_of_the_site_inherit_its_own_bypass() {
 fn behaviors_of_the_preset_keep_the_access_rules_of_the_site() {
     let own = "default_cache_behavior.trusted_key_groups = ['paid']\n\
         default_cache_behavior.cache_policy.default_ttl_seconds = 86400\n\
-        [[distribution.cache_behaviors]]\npath_pattern = '*.mpd'";
-    let (site, _) = read("video", own);
-    let [dash, hls] = &site.cache_behaviors[..] else { panic!("two behaviors") };
-    assert_eq!(hls.trusted_key_groups, site.default_cache_behavior.trusted_key_groups);
-    assert_eq!([dash, hls].map(|it| it.cache_policy.default_ttl_seconds), [1, 1]);
+        [[site.cache_behaviors]]\npath_pattern = '/build/*'";
+    let (site, _) = read("symfony", own);
+    assert_eq!(site.cache_behaviors.len(), 3);
+    for behavior in &site.cache_behaviors {
+        assert_eq!(behavior.trusted_key_groups, site.default_cache_behavior.trusted_key_groups);
+        assert_eq!(behavior.bypass.cookies, []);
+    }
 }
 
 #[test]
-fn list_that_drops_login_cookies_gets_a_warning() {
-    let warnings =
-        |list| read("drupal", &format!("default_cache_behavior.bypass.cookies = {list}")).1;
-    let expect = "site.toml:5:41: distribution[0].default_cache_behavior.bypass.cookies: replaces \
-        the preset's list, so requests with SESS*, SSESS* now use the cache: list them too";
-    assert_eq!(warnings("['mine', 'NO_CACHE']"), [expect]);
-    assert_eq!(warnings("[]"), [""; 0]);
+fn behavior_for_playlists_alone_replaces_their_ttl() {
+    for (pattern, ttl) in [("*.m3u8", 5), ("/vod/*.m3u8", 5), ("/vod/*", 1)] {
+        let keys = format!("path_pattern = '{pattern}', cache_policy.default_ttl_seconds = 5");
+        let (site, _) = read("video", &format!("cache_behaviors = [{{ {keys} }}]"));
+        assert_eq!(site.origin_responses[0].default_ttl_seconds, Some(ttl), "{pattern}");
+    }
+}
+
+#[test]
+fn lists_add_up_and_an_empty_one_clears() {
+    for (own, expect) in [
+        ("['mine', 'NO_CACHE']", &["mine", "NO_CACHE", "SESS*", "SSESS*"][..]),
+        ("'mine'", &["mine", "SESS*", "SSESS*", "NO_CACHE"]),
+        ("[]", &[]),
+    ] {
+        let (site, _) = read("drupal", &format!("default_cache_behavior.bypass.cookies = {own}"));
+        let cookies = site.default_cache_behavior.bypass.cookies.iter().map(|it| it.as_str());
+        assert_eq!(Vec::from_iter(cookies), expect);
+    }
+    let own = "rules = []\ncache_behaviors = []\nignore_cookies = 'mine'\n\
+        default_cache_behavior.cache_policy.query_strings.allExcept = 'ref'";
+    let (site, _) = read("wordpress", own);
+    assert!(site.rules.is_empty() && site.cache_behaviors.is_empty());
+    assert!(
+        ["mine", "_ga"]
+            .iter()
+            .all(|name| site.ignore_cookies.iter().any(|it| it.as_str() == *name))
+    );
+    let queries = &site.default_cache_behavior.cache_policy.query_strings;
+    assert_eq!(["ref", "gclid", "p"].map(|it| queries.has(it)), [false, false, true]);
 }
 
 #[test]

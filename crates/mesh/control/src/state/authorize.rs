@@ -251,7 +251,8 @@ impl State {
         // The loopback of another node is another server.
         let is_moved = |origin: &&Origin| {
             let mut known = own().flat_map(|it| &it.origins);
-            !known.any(|it| it.via == origin.via && it.servers().eq(origin.servers()))
+            let is_within = |it: &Origin| it.via == origin.via || it.via.is_empty();
+            !known.any(|it| is_within(it) && it.servers().eq(origin.servers()))
         };
         let mut moved = site.origins.iter().filter(|it| it.has_address()).filter(is_moved);
         (site.contacted_servers().iter().any(|server| is_closed(server) && is_new(server))

@@ -6,12 +6,12 @@ mod dns;
 mod files;
 mod guards;
 mod https;
+mod inherited;
 mod limits;
 mod mesh;
 mod present;
 mod prune;
 mod report;
-mod unnamed;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -73,7 +73,8 @@ pub(crate) struct Arguments {
     /// first.
     #[arg(long, conflicts_with = "rollout")]
     prune: bool,
-    /// Do not ask before pruning, or before removing a guard that was set in the console.
+    /// Do not ask before pruning, before removing a guard that was set in the console, or before a
+    /// behavior inherits a guard that it did not have.
     #[arg(long, short)]
     yes: bool,
     /// Purge everything, or this path, of each site that changes, in the same step; may be
@@ -192,26 +193,30 @@ async fn apply(
     let defined = Known::read(&files.site, needs_versions, &globals.admin).await?;
     let pruned =
         if *prune { Pruned::read(&files.site, &globals.admin).await? } else { Pruned::default() };
-    let Site { distribution: mut sites, mut definitions, unnamed, .. } =
+    let Site { distribution: mut sites, mut definitions, expansions, .. } =
         std::mem::take(&mut files.site);
     let present = present::read(&sites, globals).await?;
     let known = &present.known;
-    for site in &mut sites {
+    let status = globals.admin.get("/v1/status", DEADLINE).await?;
+    let mesh = globals.admin.mesh(&status);
+    for (site, expansion) in sites.iter_mut().zip(&expansions) {
         present.resolve_references(site, &globals.admin).await?;
-        let completed = site.complete_from(known.get(&site.name).map(|known| &**known));
+        let stored = known.get(&site.name).map(|known| &**known);
+        let completed =
+            site.complete_from(stored).and_then(|()| expansion.settle(site, stored, &mesh));
         completed.with_context(|| {
             format!("{}: {}", files.source_of(&Key::from(&site.name)), site.name)
         })?;
     }
+    inherited::check_policies(&sites, &expansions, &definitions, &globals.admin).await?;
+    let closed = inherited::closed_paths(&sites, &expansions, &present);
     let mut report = Report::of(&present, &sites, *dry_run);
     definitions
         .iter()
         .for_each(|one| report.add_definition(one, defined.documents.get(&one.key())));
     report.add_pruned(&pruned);
     let of_mesh = mesh::warnings(&sites, &definitions, sets_authority, globals).await?;
-    let switched_off = unnamed::warnings(&sites, &unnamed, &present);
-    report.warnings =
-        [files.warnings, limits::warnings(&sites, globals).await, of_mesh, switched_off].concat();
+    report.warnings = [files.warnings, limits::warnings(&sites, &status), of_mesh].concat();
     arguments.strict.check(&report.warnings)?;
     if !globals.json {
         warnings::print(&report.warnings);
@@ -224,6 +229,7 @@ async fn apply(
     }
     let (sites, others) = ((&*distributions, &present), (&*definitions, &defined));
     guards::confirm(sites, others, arguments, &globals.admin).await?;
+    inherited::confirm(&closed, arguments)?;
     if writer.earlier(identity).await?.is_some() {
         report.leave_unchanged();
         if !purge.is_empty() {

@@ -10,12 +10,11 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use clap::{Subcommand, ValueEnum};
-use manage::view::Distributions;
+use manage::view::{Capabilities, Distributions};
 use model::resource::{Document, Kind};
 use model::{Definitions, Distribution, DistributionName};
-use sitefile::{Spelling, brief, file};
+use sitefile::{Spelling, print, print_all};
 use terminal::output;
-use toml::Value;
 
 use super::warnings::{self, Strict};
 use crate::client::Globals;
@@ -125,8 +124,8 @@ async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
     } else if definitions.is_empty() {
         output::note("no keys: docs/guides/access.md says how to restrict content");
     } else {
-        let tables = definitions.documents().map(|one| Ok((one.kind(), Value::try_from(one)?)));
-        output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?, Spelling::Site)?);
+        let sections = definitions.documents().map(|one| print_all(&one, Spelling::Site));
+        output::content(sections.collect::<Result<Vec<_>, _>>()?.join("\n"));
     }
     Ok(())
 }
@@ -163,12 +162,17 @@ async fn sites(given: Sites, spelling: Spelling, globals: &Globals) -> anyhow::R
     if shown.is_empty() {
         output::line(if spelling == Spelling::Site { "site = []" } else { "distribution = []" });
     }
-    let form = |one: Document| match all || format.is_some() {
-        true => Ok((one.kind(), Value::try_from(one)?)),
-        false => Ok((one.kind(), brief(&one)?)),
+    let mut mesh = globals.admin.mesh(&globals.admin.get("/v1/status", DEADLINE).await?);
+    if shown.iter().any(|it| it.orders_certificates()) {
+        let has: Capabilities = globals.admin.get("/v1/capabilities", DEADLINE).await?;
+        mesh.lacks_authority = !has.has_certificate_authority;
+    }
+    let section = |one: Document| match all || format.is_some() {
+        true => print_all(&one, spelling),
+        false => print(&one, spelling, &mesh),
     };
-    let tables = shown.into_iter().map(Document::Distribution).map(form);
-    output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?, spelling)?);
+    let sections = shown.into_iter().map(Document::Distribution).map(section);
+    output::content(sections.collect::<Result<Vec<_>, _>>()?.join("\n"));
     Ok(())
 }
 

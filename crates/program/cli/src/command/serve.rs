@@ -62,7 +62,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "NAME|PATH", conflicts_with = "join")]
     allow: Vec<Allowance>,
     /// The site's domain; may be repeated. Orders a certificate, which accepts the CA's terms, and
-    /// redirects to HTTPS. Also compresses, opens ports 80 and 443, and caches up to 10 GiB on disk.
+    /// redirects to HTTPS. Also opens ports 80 and 443, and caches up to 10 GiB on disk.
     #[arg(long = "domain", value_name = "HOST", value_delimiter = ',', conflicts_with = "join")]
     #[arg(value_parser = domains::parse)]
     domains: Vec<Host>,

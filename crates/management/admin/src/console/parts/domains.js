@@ -33,8 +33,6 @@ export function urlOf({ domain_name: name, protocol_policy, http_port, https_por
   return server + (origin_path ?? "");
 }
 
-const isOnNode = ({ domain_name }) => /^(localhost$|127\.|\[?::1\]?$|local:\/\/)/.test(domain_name);
-
 /** The origin that `url` stands for in a site file. `key` names its field. */
 async function parse({ name, aliases, enabled = true }, url, key) {
   const text = toml.file("site", { name, aliases, origin: url, enabled: !enabled });
@@ -49,7 +47,6 @@ async function move(site, origin, url, key) {
   for (const name of Object.keys({ ...old, ...wanted })) {
     if (JSON.stringify(old[name]) !== JSON.stringify(wanted[name])) origin[name] = wanted[name];
   }
-  if (isOnNode(old) && !isOnNode(wanted)) origin.via = undefined;
 }
 
 const shownOf = (site) => JSON.stringify([site.aliases, site.origins.map(urlOf)]);

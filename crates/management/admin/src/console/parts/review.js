@@ -12,7 +12,7 @@ import { withRuleNames } from "./rule-text.js";
 const RETRY = "Submit the form again.";
 
 /** The user has seen no file, so the place in it means nothing. */
-const withoutPlace = ({ message }) => message.replace(/^site\[0\]\.?:? ?/, "");
+const withoutPlace = ({ message }) => message.replace(/^(site|distribution)\[0\]\.?:? ?/, "");
 
 /**
  * Reviews and writes `site`, which has the keys of a site's file. It was made from the document
@@ -20,7 +20,8 @@ const withoutPlace = ({ message }) => message.replace(/^site\[0\]\.?:? ?/, "");
  * before the write. Resolves to null if the user cancels.
  */
 export async function review(site, { before, version, notes, isExpected = () => false, first }) {
-  const text = toml.file("site", site);
+  // A stored document has all its keys, and must get no defaults.
+  const text = toml.file(version ? "distribution" : "site", site);
   const report = await send("POST", "/v1/site-file/check", { toml: text });
   if (report.error) throw new Error(withoutPlace(report.error));
   const [planned] = report.changes;
@@ -65,5 +66,7 @@ export async function change(name, edit, options) {
   const { document: site, version } = await get(resourcePath("distribution", name));
   const before = structuredClone(site);
   await edit(site);
+  // A file must say that a behavior needs no signature, and a document does not.
+  for (const behavior of site.cache_behaviors ?? []) behavior.trusted_key_groups ??= [];
   return review(site, { before, version, ...options });
 }

@@ -41,8 +41,6 @@ export function newSite(page) {
       origin: values.origin.trim(),
       preset: values.preset || undefined,
       https: values.https ? true : undefined,
-      http_version: values.https && "http2and3",
-      default_cache_behavior: { compress: true },
     };
     const authority = site.https ? withAuthority(values) : {};
     const notes = [await check(page, domains, site.origin), authority.notes];

@@ -71,7 +71,7 @@ impl Files {
         }
         self.site.distribution.extend(site.distribution);
         self.site.with_https.extend(site.with_https);
-        self.site.unnamed.extend(site.unnamed);
+        self.site.expansions.extend(site.expansions);
         self.site.definitions.extend(site.definitions);
         self.site.acme = self.site.acme.take().or(site.acme);
         Ok(())

@@ -1,40 +1,17 @@
-//! Warns of settings of origins that do not fit the mesh: small limits, shields that it lacks, and
-//! loopback addresses.
+//! Warns of settings of origins that do not fit the mesh: small limits, and shields that it lacks.
 
 use std::collections::BTreeSet;
 
 use manage::view::Status;
 use model::origin::ShieldChoice;
-use model::sort::CollectTree;
 use model::{Distribution, Origin};
 
-use super::DEADLINE;
-use crate::client::Globals;
-
-/// The origins of `sites` whose `requests_max` leaves some edges without a share, whose `shield`
-/// is a region without shields, or whose address differs from machine to machine.
-pub(super) async fn warnings(sites: &[Distribution], globals: &Globals) -> Vec<String> {
-    let fits_any_mesh = |origin: &Origin| {
-        origin.requests_max.is_none() && region(origin).is_none() && !is_local(origin)
-    };
-    if sites.iter().flat_map(|site| &site.origins).all(fits_any_mesh) {
-        return Vec::new();
-    }
-    // A change must not fail for want of a warning.
-    let Ok(status) = globals.admin.get::<Status>("/v1/status", DEADLINE).await else {
-        return Vec::new();
-    };
+/// The origins of `sites` whose `requests_max` leaves some edges without a share, or whose `shield`
+/// is a region without shields.
+pub(super) fn warnings(sites: &[Distribution], status: &Status) -> Vec<String> {
     let shields = status.nodes.iter().filter(|node| node.tiers.iter().any(|it| it == "shield"));
     let regions = shields.map(|node| node.region.as_str()).collect();
-    let machines: BTreeSet<_> = status.nodes.iter().map(|node| node.address.ip()).collect_tree();
-    let of_site = |site| {
-        [
-            loopback(site, machines.len()),
-            too_small(site, status.nodes.len()),
-            unshielded(site, &regions),
-        ]
-        .concat()
-    };
+    let of_site = |site| [too_small(site, status.nodes.len()), unshielded(site, &regions)].concat();
     sites.iter().flat_map(of_site).collect()
 }
 
@@ -58,23 +35,6 @@ fn unshielded(site: &Distribution, regions: &BTreeSet<&str>) -> Vec<String> {
         ))
     };
     site.origins.iter().filter_map(warning).collect()
-}
-
-fn is_local(origin: &Origin) -> bool {
-    origin.is_loopback() && origin.via.is_empty()
-}
-
-fn loopback(site: &Distribution, machines: usize) -> Vec<String> {
-    let warning = |origin: &Origin| {
-        format!(
-            "{}: the origin {} is a loopback address, so each of the {machines} machines connects \
-             to itself: name the nodes that have it with via = \"NODE\", or give an address that \
-             all of them reach",
-            site.name,
-            origin.server()
-        )
-    };
-    site.origins.iter().filter(|origin| machines > 1 && is_local(origin)).map(warning).collect()
 }
 
 fn too_small(site: &Distribution, nodes: usize) -> Vec<String> {
@@ -102,19 +62,6 @@ mod tests {
         site.origins[0].shield = Some(ShieldChoice::In("eu".parse().unwrap()));
         assert!(unshielded(&site, &["eu", "us"].into()).is_empty());
         assert!(unshielded(&site, &["us"].into())[0].ends_with("write one of us, auto, off"));
-    }
-
-    #[test]
-    fn loopback_origin_needs_via_on_several_machines() {
-        let site = |url| Distribution::of_origin("shop".parse().unwrap(), url).unwrap();
-        for url in ["http://localhost:3000", "http://127.0.0.1:3000", "http://[::1]:3000"] {
-            let mut site = site(url);
-            assert!(loopback(&site, 1).is_empty());
-            assert!(loopback(&site, 2)[0].contains("via = "), "{url}");
-            site.origins[0].via = vec!["node-1".parse().unwrap()];
-            assert!(loopback(&site, 2).is_empty());
-        }
-        assert!(loopback(&site("http://app"), 2).is_empty());
     }
 
     #[test]

@@ -1,17 +1,15 @@
 //! The lines of a site's file that differ between two versions of a distribution.
 
 use model::Distribution;
-use model::resource::Kind;
-use sitefile::{brief, file};
+use sitefile::{Mesh, Spelling, print};
 
 /// The lines that `new` has and `old` has not, each under the heading of its table.
 pub(in crate::command) fn changed_lines(
     old: &Distribution,
     new: &Distribution,
 ) -> anyhow::Result<String> {
-    let [old, new] = [old, new].map(|one| {
-        file([(Kind::Distribution, brief(&one.clone().into())?)], sitefile::Spelling::Site)
-    });
+    let [old, new] =
+        [old, new].map(|it| print(&it.clone().into(), Spelling::Site, &Mesh::default()));
     Ok(beyond(&old?, &new?))
 }
 

@@ -6,7 +6,7 @@ use anyhow::ensure;
 use clap::{Args, Command};
 use manage::view::{Resource, Resources};
 use model::resource::{Key, Kind};
-use sitefile::{brief, file};
+use sitefile::{Mesh, Spelling, print};
 use terminal::output;
 use terminal::table::{Fit, Table};
 
@@ -73,7 +73,7 @@ pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> an
 fn as_toml(resource: &Resource) -> anyhow::Result<String> {
     let json = resource.document.clone().unwrap_or_default();
     let document = control::document_from_json(resource.kind, json)?;
-    let tables = file([(resource.kind, brief(&document)?)], sitefile::Spelling::Site)?;
+    let tables = print(&document, Spelling::Site, &Mesh::default())?;
     let owned = resource.owner.as_ref().map(|_| format!("# owner {}\n", owner(resource)));
     Ok(format!("# version {}\n{}{tables}", resource.version, owned.unwrap_or_default()))
 }

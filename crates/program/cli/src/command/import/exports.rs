@@ -7,7 +7,7 @@ use cloudfront::import::{Imported, import, is_export};
 use model::DistributionName;
 use model::limits::COMMAND_BYTES_MAX;
 use serde_json::{Value, json};
-use sitefile::{brief, file};
+use sitefile::{Mesh, Spelling, print};
 use terminal::output;
 
 use crate::client::Globals;
@@ -39,16 +39,11 @@ pub(super) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
     let Imported { documents, left_out, warnings } = import(&files, arguments.name.as_ref())?;
     // Text from a file must not end the comment that it stands in.
     let left_out: Vec<_> = left_out.iter().map(output::inline).collect();
-    let tables = documents.iter().map(|document| Ok((document.kind(), brief(document)?)));
+    let sections = documents.iter().map(|it| print(it, Spelling::Distribution, &Mesh::default()));
     let comments: String =
         left_out.iter().map(|line| format!("# Not carried over: {line}\n")).collect();
     let gap = if comments.is_empty() { "" } else { "\n" };
-    let site = [
-        &comments,
-        gap,
-        &file(tables.collect::<anyhow::Result<Vec<_>>>()?, sitefile::Spelling::Distribution)?,
-    ]
-    .concat();
+    let site = [&comments, gap, &sections.collect::<Result<Vec<_>, _>>()?.join("\n")].concat();
     if !globals.json {
         warnings::print(&warnings);
         left_out.iter().for_each(|line| output::note(format!("not carried over: {line}")));

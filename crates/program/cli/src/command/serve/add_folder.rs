@@ -10,7 +10,7 @@ use bytes::Bytes;
 use folder::{Allowance, LocalOrigin};
 use http::{Method, StatusCode};
 use manage::view::{DistributionReceipt, Process, Reloaded};
-use model::{Distribution, DistributionName, Host, HttpVersion, NodeName};
+use model::{Distribution, DistributionName, Host, NodeName};
 use node::config::FILE_BYTES_MAX;
 use serde_json::json;
 use terminal::output;
@@ -65,7 +65,9 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let process: Process = admin.get("/v1/process", TIMEOUT).await?;
     let target = format!("/v1/distributions/{name}");
     let present = read_site(admin, &target).await?;
-    let site = with_folder(present.clone(), &arguments, &process.node.parse()?)?;
+    let mut site = with_folder(present.clone(), &arguments, &process.node.parse()?)?;
+    let mesh = admin.mesh(&admin.get("/v1/status", TIMEOUT).await?);
+    mesh.postpone_new_defaults(&mut site, present.as_ref());
     let body = Bytes::from(serde_json::to_vec(&site)?);
     let is_changed = present.as_ref() != Some(&site);
     if is_changed {
@@ -120,9 +122,9 @@ fn with_folder(
 ) -> anyhow::Result<Distribution> {
     let Some(mut site) = present else {
         ensure!(!domains.is_empty(), "there is no site {name}: give the new one a --domain");
-        let mut site = Distribution::of_origin(name.clone(), &format!("local://{name}"))?;
+        let plain = Distribution::of_origin(name.clone(), &format!("local://{name}"))?;
+        let mut site = sitefile::with_defaults(plain, None)?;
         site.aliases.clone_from(domains);
-        site.http_version = Some(HttpVersion::Http2And3);
         site.origins[0].via = vec![node.clone()];
         if *https {
             domains.iter().try_for_each(|it| domains::parse(it.as_str()).map(drop))?;

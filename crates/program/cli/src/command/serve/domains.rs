@@ -61,14 +61,13 @@ fn public(port: u16, data_dir: &Path) -> anyhow::Result<SocketAddr> {
     Ok(address)
 }
 
-/// Makes `site` serve only `domains`, with HTTPS and compression. Without any, it stays as it is.
+/// Makes `site` serve only `domains`, with HTTPS. Without any, it stays as it is.
 pub(super) fn apply(domains: &[Host], site: &mut Distribution) {
     if domains.is_empty() {
         return;
     }
     site.aliases = domains.to_vec();
     site.viewer_certificate.get_or_insert_default().certificate = Some(CertificateChoice::Auto);
-    site.default_cache_behavior.compress = true;
     for behavior in site.cache_behaviors.iter_mut().chain([&mut site.default_cache_behavior]) {
         if behavior.viewer_protocol_policy == ViewerProtocolPolicy::AllowAll {
             behavior.viewer_protocol_policy = ViewerProtocolPolicy::RedirectToHttps;

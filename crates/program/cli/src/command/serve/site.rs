@@ -16,7 +16,7 @@ use http::{Method, StatusCode};
 use http_client::problem;
 use manage::view::{Capabilities, Distributions};
 use model::origin::EARLIER_RESPONSE_TIMEOUTS_SECONDS;
-use model::{Distribution, Host, HttpVersion, NodeName, Origin};
+use model::{Distribution, Host, NodeName, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};
 
@@ -42,8 +42,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// The site with the origin at `url`.
 pub(super) fn read(url: &str) -> anyhow::Result<Distribution> {
     let url = folder::LocalOrigin::parse(url).map_or(url, |_| LOCAL);
-    let http_version = Some(HttpVersion::Http2And3);
-    Ok(Distribution { http_version, ..Distribution::of_origin(NAME.parse()?, url)? })
+    Ok(sitefile::with_defaults(Distribution::of_origin(NAME.parse()?, url)?, None)?)
 }
 
 /// Records `--origin`, to be written to the mesh if it is not the last one again.
@@ -197,7 +196,9 @@ impl Guide {
                 None => Vec::new(),
             };
         }
-        if site != present {
+        if let Some(site) = site.as_mut().filter(|it| present.as_ref() != Some(it)) {
+            let mesh = self.client.mesh(&self.client.get("/v1/status", DEADLINE).await?);
+            mesh.postpone_new_defaults(site, present.as_ref());
             let body = serde_json::to_vec(&site)?.into();
             self.client.expect(Method::PUT, TARGET, body, DEADLINE).await?;
         }
@@ -353,7 +354,7 @@ fn updated(
     };
     if is_ours && (is_origin_new || preset.is_some()) {
         if let Some(preset) = preset {
-            application.expanded = Some(preset.apply(plain.clone())?);
+            application.expanded = Some(sitefile::with_defaults(plain.clone(), Some(preset))?);
         }
         let mut new = application.written(plain.clone());
         new.purging.allow_from = site.map(|old| old.purging.allow_from).unwrap_or_default();
@@ -379,6 +380,14 @@ fn updated(
 fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
     let mut ours = wanted.clone();
     ours.purging.allow_from.clone_from(&known.purging.allow_from);
+    // It was written with the defaults of an earlier release.
+    let is_earlier = !known.default_cache_behavior.serve_stale_on_error;
+    if is_earlier {
+        ours.default_cache_behavior.compress = known.default_cache_behavior.compress;
+        for behavior in ours.cache_behaviors.iter_mut().chain([&mut ours.default_cache_behavior]) {
+            behavior.serve_stale_on_error = false;
+        }
+    }
     if let (Some(ours), Some(known)) = (ours.origins.first_mut(), known.origins.first()) {
         if EARLIER_RESPONSE_TIMEOUTS_SECONDS.contains(&known.response_timeout_seconds) {
             ours.response_timeout_seconds = known.response_timeout_seconds;
@@ -392,6 +401,11 @@ fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
             https_port: known.https_port,
             host: known.host.clone(),
             origin_path: known.origin_path.clone(),
+            rewrite_location: if is_earlier {
+                known.rewrite_location
+            } else {
+                ours.rewrite_location
+            },
             ..ours.clone()
         };
     }

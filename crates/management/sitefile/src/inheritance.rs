@@ -1,0 +1,157 @@
+//! What lies under the keys of a behavior. From the bottom: the defaults of `[[site]]`, the preset's
+//! default behavior, its behavior for the same pattern, and the site's default behavior.
+
+use model::origin::ORIGIN_ID;
+use toml::de::{DeTable, DeValue};
+
+use crate::layers::{self, get, over, retain, table_mut};
+
+/// What every behavior inherits.
+const ALWAYS: [&str; 3] =
+    ["trusted_key_groups", "viewer_protocol_policy", "response_headers_policy"];
+/// What one inherits that asks an origin.
+const WITH_ORIGIN: [&str; 5] =
+    ["functions", "field_level_encryption", "bypass", "compress", "serve_stale_on_error"];
+/// What one inherits that has the default behavior's origin.
+const WITH_SAME_ORIGIN: [&str; 3] = ["allowed_methods", "cache_policy", "origin_request_policy"];
+const POLICIES: [&str; 3] = ["cache_policy", "origin_request_policy", "response_headers_policy"];
+/// These would cut or contradict a behavior's own TTL.
+const TTL_BOUNDS: [&str; 3] = ["min_ttl_seconds", "max_ttl_seconds", "heuristic_max_ttl_seconds"];
+const DEFAULT_TTL: &str = "default_ttl_seconds";
+
+/// The layers of one site.
+pub(crate) struct Layers<'i> {
+    /// The preset's default behavior, over the defaults.
+    pub(crate) base: DeTable<'i>,
+    /// The site's default behavior, as it is written.
+    pub(crate) default: DeTable<'i>,
+    pub(crate) has_preset: bool,
+}
+
+impl<'i> Layers<'i> {
+    /// What lies under the default behavior.
+    pub(crate) fn under_default(&self) -> DeTable<'i> {
+        let mut under = self.base.clone();
+        if has_fixed_response(&self.default) {
+            retain(&mut under, |key, _| ALWAYS.contains(&key));
+        }
+        fit_ttl(&mut under, &self.default);
+        under
+    }
+
+    /// What lies under the site's behavior `own`. `special` is the preset's for the same pattern.
+    pub(crate) fn under(
+        &self,
+        own: &DeTable<'i>,
+        special: Option<DeTable<'i>>,
+        inherits: bool,
+    ) -> DeTable<'i> {
+        let mut parent = self.parent(special.as_ref());
+        let is_blocked = inherits
+            && integer(&parent, "fixed_response.response_code").is_some_and(|code| code >= 400)
+            && !own.contains_key("fixed_response")
+            && !own.contains_key("target_origin_id");
+        retain(&mut parent, |key, value| match key {
+            "fixed_response" => is_blocked,
+            // A name cannot be merged with a table.
+            _ if POLICIES.contains(&key) && value.is_str() && own.contains_key(key) => false,
+            "bypass" => inherits || self.has_preset,
+            _ => {
+                let lists = [&ALWAYS[..], &WITH_ORIGIN, &WITH_SAME_ORIGIN];
+                inherits && (lists.concat().contains(&key) || value.as_bool() == Some(false))
+            }
+        });
+        let own_policy = get(own, "cache_policy").and_then(|it| it.get_ref().as_table());
+        let is_ttl = |key: &str| key == DEFAULT_TTL || TTL_BOUNDS.contains(&key);
+        if own_policy.is_some_and(|policy| policy.keys().any(|key| is_ttl(key.get_ref())))
+            && let Some(policy) = table_mut(&mut parent, "cache_policy")
+        {
+            retain(policy, |key, _| !TTL_BOUNDS.contains(&key));
+        }
+        let mut base = over(special.unwrap_or_default(), &self.base);
+        fit_ttl(&mut base, &parent);
+        let mut under = over(parent, &base);
+        let asks_origin = !is_blocked && !has_fixed_response(own);
+        let has_same_origin = target(own) == target(&self.default);
+        retain(&mut under, |key, _| match key {
+            "fallback_page" => false,
+            "fixed_response" => is_blocked,
+            _ if ALWAYS.contains(&key) => true,
+            _ => asks_origin && (has_same_origin || WITH_ORIGIN.contains(&key)),
+        });
+        fit_ttl(&mut under, own);
+        under
+    }
+
+    /// The preset's behavior `special`, which is a part of the default behavior's paths.
+    pub(crate) fn of_preset(&self, special: DeTable<'i>) -> DeTable<'i> {
+        let parent = self.parent(Some(&special));
+        over(parent, &over(special, &self.under_default()))
+    }
+
+    /// The default behavior without what must be chosen for each pattern.
+    fn parent(&self, special: Option<&DeTable<'i>>) -> DeTable<'i> {
+        let mut parent = self.default.clone();
+        if let Some(policy) = table_mut(&mut parent, "cache_policy") {
+            retain(policy, |key, value| !widens_sharing(key, value));
+        }
+        // Static files are the same whatever the site's own login cookie is.
+        if special.is_some_and(|it| get(it, "bypass.cookies").is_some())
+            && let Some(bypass) = table_mut(&mut parent, "bypass")
+        {
+            bypass.remove("cookies");
+        }
+        parent
+    }
+}
+
+/// Whether this key of a cache policy lets a response reach viewers whom it otherwise would not.
+fn widens_sharing(key: &str, value: &DeValue<'_>) -> bool {
+    match key {
+        "dangerously_cache_private" | "share_if_public" | "min_ttl_overrides_no_cache" => {
+            value.as_bool() == Some(true)
+        }
+        "set_cookie" => matches!(value.as_str(), Some("strip" | "share")),
+        "share_despite_cookie" => value.as_str() == Some("if-ttl"),
+        _ => false,
+    }
+}
+
+/// The first such key of `policy`.
+pub(crate) fn widening_key(policy: &model::CachePolicy) -> Option<String> {
+    let text = toml::to_string(policy).ok()?;
+    let mut keys = DeTable::parse(&text).ok()?.into_inner().into_iter();
+    let (key, _) = keys.find(|(key, value)| widens_sharing(key.get_ref(), value.get_ref()))?;
+    Some(key.into_inner().into_owned())
+}
+
+/// Keeps the default TTL of `under` within the bounds of `own`, whose author could not remove it.
+fn fit_ttl<'i>(under: &mut DeTable<'i>, own: &DeTable<'i>) {
+    let [min, max] = ["cache_policy.min_ttl_seconds", "cache_policy.max_ttl_seconds"];
+    let policy = get(own, "cache_policy").and_then(|it| it.get_ref().as_str());
+    if integer(own, max) == Some(0) || policy == Some("CachingDisabled") {
+        return retain(under, |key, _| !["cache_policy", "prefetch_segments"].contains(&key));
+    }
+    let Some(ttl) = integer(under, "cache_policy.default_ttl_seconds") else { return };
+    let bound = match (integer(own, min), integer(own, max)) {
+        (Some(least), _) if ttl < least => get(own, min),
+        (_, Some(most)) if ttl > most => get(own, max),
+        _ => None,
+    };
+    if let Some((bound, policy)) = bound.zip(table_mut(under, "cache_policy")) {
+        policy.insert(layers::key(DEFAULT_TTL, &bound.span()), bound.clone());
+    }
+}
+
+fn has_fixed_response(behavior: &DeTable<'_>) -> bool {
+    behavior.get("fixed_response").is_some_and(|it| it.get_ref().is_table())
+}
+
+fn target<'a>(behavior: &'a DeTable<'_>) -> &'a str {
+    behavior.get("target_origin_id").and_then(|it| it.get_ref().as_str()).unwrap_or(ORIGIN_ID)
+}
+
+fn integer(table: &DeTable<'_>, path: &str) -> Option<u64> {
+    let number = get(table, path)?.get_ref().as_integer()?;
+    u64::from_str_radix(number.as_str(), number.radix()).ok()
+}
