@@ -49,6 +49,7 @@ const FILES: &[(&str, &str)] = &files![
     "/lib/table.js",
     "/lib/toml.js",
     "/lib/widgets.js",
+    "/parts/access.js",
     "/parts/advice.js",
     "/parts/change-text.js",
     "/parts/code-editor.js",

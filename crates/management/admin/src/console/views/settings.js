@@ -19,6 +19,7 @@ import {
   row,
   submit,
 } from "../lib/widgets.js";
+import { access } from "../parts/access.js";
 import { Domains } from "../parts/domains.js";
 import {
   authorityFields,
@@ -40,6 +41,7 @@ const isTtl = (rule) => Object.keys(rule).sort().join() === "default_ttl_seconds
 class Settings {
   domains = new Domains(this);
   switches = h("div", { class: "stack" }, loading());
+  access = h("div", loading());
   rules = new Rules(this);
   ttls = h("div");
   certificates = h("div");
@@ -56,6 +58,7 @@ class Settings {
     this.site = site;
     this.domains.show(site);
     patch(this.switches, switches(this, site));
+    patch(this.access, access(site));
     this.rules.show(site);
     patch(this.ttls, ttlList(this, site));
     const own = certificatesFor(site.aliases, all.certificates);
@@ -239,6 +242,7 @@ export function settings(page) {
     resourceHeading(page, "distribution", state.name),
     state.outcome,
     columns(state.domains.element, card("Switches", state.switches)),
+    card("Access", state.access),
     state.rules.element,
     columns(ttlCard(state), httpsCard(state)),
     deleteCard(state),
