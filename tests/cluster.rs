@@ -24,6 +24,7 @@ mod history;
 mod settings;
 mod guards;
 mod foreign_text;
+mod site_defaults;
 mod site_directories;
 mod functions;
 mod large;

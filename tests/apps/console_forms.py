@@ -63,7 +63,7 @@ def add_site(browser, origin, directory, roots):
     browser.confirm("Cancel")
     browser.type("Origin", origin)
     review(browser, "Check and review…", "site", "answers with 200", "accepts the terms", "HTTPS")
-    browser.sees("shop.example valid")
+    browser.sees("shop.example valid", "All paths: HTTP is redirected.")
 
 
 def add_rule(browser, kind, values, *texts):

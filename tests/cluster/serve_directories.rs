@@ -96,23 +96,17 @@ async fn a_backup_is_restored_in_one_step_and_only_once() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_warns_of_what_it_switches_off_and_a_domain_names_its_site() -> Result<()> {
+async fn shortest_file_is_the_site_of_serve_and_a_domain_names_its_site() -> Result<()> {
     let (_turn, origin) = (turn().await?, Origin::start().await?);
     let directory = tempfile::tempdir()?;
     let home = directory.path();
     let mut node = ServeProcess::new(&home.join("node"))?;
     start(&mut node, home, &format!("--origin={}", origin.address)).await?;
     ensure!(get(node.http, "/").await?.status == 200);
-    let site = format!("name = 'site'\ndomains = ['*.shop.test']\norigin = '{}'\n", origin.address);
-    let on = format!("{site}http_version = 'http2and3'\ndefault_cache_behavior.compress = true");
-    let off = on.replace("http2and3", "http2").replace("true", "false");
-    for (file, warnings) in [(&on, 0), (&off, 0), (&on, 0), (&site, 2), (&site, 0)] {
-        let report = apply(&node, home, file).await?;
-        ensure!(
-            report.matches("since the file does not name it").count() == warnings,
-            "{file}: {report}"
-        );
-    }
+    let site = format!("name = 'site'\norigin = '{}'\n", origin.address);
+    let report = apply(&node, home, &site).await?;
+    ensure!(report.contains(r#""change":"unchanged""#), "{report}");
+    apply(&node, home, &format!("{site}domains = ['*.shop.test']")).await?;
 
     let purged = node.run("purge --all --site WWW.shop.test").await?.well()?;
     ensure!(purged.contains("everything in site"), "{purged}");

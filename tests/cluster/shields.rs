@@ -95,7 +95,7 @@ async fn node_that_cannot_connect_goes_through_another_and_is_named_until_it_can
     }
     apply(&operator, &format!("{origin} via=b via=c")).await?;
     all_edges_work(&stage, "via").await?;
-    apply(&operator, &origin).await?;
+    apply(&operator, &format!("{origin} via=*")).await?;
     all_edges_work(&stage, "plain").await?;
 
     ensure!(operator.ok("top").await?.contains(NAMED));
@@ -122,7 +122,7 @@ async fn distant_regions_agree_on_shields_that_reach_the_origin() -> Result<()> 
     let operator = Operator::at(&stage, "a");
     apply(&operator, &format!("{} via=a", stage.origin.address)).await?;
     uses_shields(&stage, "eu").await?;
-    apply(&operator, &format!("localhost:{}", stage.origin.address.port())).await?;
+    apply(&operator, &format!("localhost:{} via=*", stage.origin.address.port())).await?;
     uses_shields(&stage, "us").await?;
     for number in 0..12 {
         let answer = get(stage.mesh.node(&name("b")).http, &format!("/near-{number}")).await?;
