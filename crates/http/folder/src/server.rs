@@ -141,7 +141,8 @@ impl Server {
             }
             Outcome::Redirect(status, location) => {
                 headers.extend(own);
-                headers.insert(LOCATION, location.try_into().map_err(io::Error::other)?);
+                headers
+                    .insert(LOCATION, location.into_bytes().try_into().map_err(io::Error::other)?);
                 status
             }
             Outcome::Empty(status) => {

@@ -77,7 +77,7 @@ impl<'a> Call<'a> {
         for (name, value) in
             [("host", self.host), ("connection", "close")].iter().chain(self.headers)
         {
-            request = request.header(*name, *value);
+            request = request.header(*name, value.as_bytes());
         }
         Ok(request.body(Full::new(self.body))?)
     }

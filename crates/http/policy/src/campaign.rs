@@ -26,7 +26,7 @@ pub fn with_ignored_parameters(
     };
     let lost = query.split('&').filter(is_lost).collect::<Vec<_>>().join("&");
     let separator = if url.contains('?') { "&" } else { "?" };
-    HeaderValue::try_from([url, separator, &lost, fragment].concat())
+    HeaderValue::try_from([url, separator, &lost, fragment].concat().into_bytes())
         .ok()
         .filter(|_| !lost.is_empty())
 }

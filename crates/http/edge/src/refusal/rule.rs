@@ -67,7 +67,8 @@ impl RuleAnswer {
 
     /// The same with a header, whose `value` is printable.
     pub(crate) fn with(mut self, name: HeaderName, value: &str) -> RuleAnswer {
-        self.headers.insert(name, HeaderValue::try_from(value).expect("it is printable"));
+        self.headers
+            .insert(name, HeaderValue::from_bytes(value.as_bytes()).expect("it is printable"));
         self
     }
 }

@@ -83,7 +83,7 @@ fn header(line: &str) -> Result<(HeaderName, Option<HeaderValue>), &'static str>
     } else if value.is_some_and(|it| it.len() > VALUE_BYTES_MAX) {
         return Err("expected a value of at most 8 KiB");
     }
-    Ok((name, value.map(|it| it.trim().parse()).transpose().map_err(|_| EXPECTED)?))
+    Ok((name, value.map(|it| it.trim().as_bytes().try_into()).transpose().map_err(|_| EXPECTED)?))
 }
 
 impl Block {

@@ -161,7 +161,7 @@ fn subject(certificate: &[u8]) -> Option<HeaderValue> {
         .map(|part| Vec::from_iter(part.iter().map(attribute)).join("+"));
     let mut parts = Vec::from_iter(parts);
     parts.reverse();
-    HeaderValue::try_from(parts.join(",")).ok()
+    HeaderValue::try_from(parts.join(",").into_bytes()).ok()
 }
 
 fn attribute(attribute: &AttributeTypeAndValue<'_>) -> String {

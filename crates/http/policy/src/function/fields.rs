@@ -69,7 +69,7 @@ fn write(
             continue;
         }
         for One { value, .. } in entry.values(old) {
-            next.append(&name, HeaderValue::try_from(value).map_err(|_| invalid())?);
+            next.append(&name, HeaderValue::from_bytes(value.as_bytes()).map_err(|_| invalid())?);
         }
     }
     Ok(())

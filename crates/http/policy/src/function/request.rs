@@ -100,7 +100,10 @@ impl FunctionRequest {
             let pairs: Vec<_> = pairs.map(|(name, one)| format!("{name}={}", one.value)).collect();
             if !pairs.is_empty() {
                 let invalid = |_| Flaw::Invalid("a cookie".into());
-                next.insert(COOKIE, HeaderValue::try_from(pairs.join("; ")).map_err(invalid)?);
+                next.insert(
+                    COOKIE,
+                    HeaderValue::try_from(pairs.join("; ").into_bytes()).map_err(invalid)?,
+                );
             }
         }
         Ok(next)

@@ -93,7 +93,8 @@ impl FunctionResponse {
         if now.cookies != self.cookies {
             for (name, One { value, attributes }) in now.cookies.values(&self.cookies) {
                 let attributes = attributes.map_or(String::new(), |some| format!("; {some}"));
-                let cookie = HeaderValue::try_from(format!("{name}={value}{attributes}"));
+                let cookie =
+                    HeaderValue::try_from(format!("{name}={value}{attributes}").into_bytes());
                 let invalid = |_| Flaw::Invalid(format!("the cookie {name}"));
                 next.append(SET_COOKIE, cookie.map_err(invalid)?);
             }

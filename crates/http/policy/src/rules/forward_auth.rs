@@ -51,7 +51,8 @@ pub fn make_private(response: &mut HeaderMap) {
             || directive.eq_ignore_ascii_case("no-cache")
     };
     let kept: Vec<_> = ["private"].into_iter().chain(directives.filter(is_for_browsers)).collect();
-    let value = HeaderValue::try_from(kept.join(", ")).expect("it was a header's value");
+    let value =
+        HeaderValue::try_from(kept.join(", ").into_bytes()).expect("it was a header's value");
     response.insert(header::CACHE_CONTROL, value);
     response.remove("cdn-cache-control");
     response.remove("surrogate-control");

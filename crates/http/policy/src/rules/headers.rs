@@ -109,7 +109,8 @@ fn change(
         headers.remove(name.as_header());
     }
     for (name, value) in changes.set.iter().filter(|(name, value)| is_allowed(name, Some(value))) {
-        let expanded = variables.and_then(|it| it.expand(value.as_str(), |_| true).try_into().ok());
+        let expanded = variables
+            .and_then(|it| it.expand(value.as_str(), |_| true).into_bytes().try_into().ok());
         headers.insert(name.as_header(), expanded.unwrap_or_else(|| value.as_header().clone()));
     }
 }

@@ -125,7 +125,10 @@ async fn read_handling(
         let expected = || malformed(format!("fields: {line:?} given, expected `Name: value`"));
         let (name, value) = line.split_once(':').ok_or_else(expected)?;
         let name = HeaderName::try_from(name.trim()).map_err(|_| expected())?;
-        fields.append(name, HeaderValue::try_from(value.trim()).map_err(|_| expected())?);
+        fields.append(
+            name,
+            HeaderValue::from_bytes(value.trim().as_bytes()).map_err(|_| expected())?,
+        );
     }
     let method = request.method.as_deref().unwrap_or("GET").to_ascii_uppercase().parse();
     let method = method.map_err(|_| malformed("method: expected one such as POST".into()))?;

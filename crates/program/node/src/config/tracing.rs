@@ -47,7 +47,7 @@ impl TracingTable {
 }
 
 fn header(name: &str, value: &str) -> anyhow::Result<(HeaderName, HeaderValue)> {
-    let mut value = HeaderValue::try_from(value)?;
+    let mut value = HeaderValue::from_bytes(value.as_bytes())?;
     value.set_sensitive(true);
     Ok((name.parse()?, value))
 }

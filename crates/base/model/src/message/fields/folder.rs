@@ -42,7 +42,7 @@ impl Target {
         let (path, mode) = path.split_once(' ').unwrap_or((path, ""));
         let header = |line: &HeaderValue| {
             let (name, value) = str::from_utf8(line.as_bytes()).ok()?.split_once(':')?;
-            Some((name.parse().ok()?, value.parse().ok()?))
+            Some((name.parse().ok()?, value.as_bytes().try_into().ok()?))
         };
         Some(Target {
             status: status.parse().ok().filter(|it: &StatusCode| !it.is_informational())?,
@@ -96,7 +96,8 @@ mod tests {
 
     #[test]
     fn target_keeps_its_form() {
-        let headers = HeaderMap::from_iter([(http::header::LINK, "<a:b>; ä".parse().unwrap())]);
+        let link = HeaderValue::from_bytes("<a:b>; ä".as_bytes()).unwrap();
+        let headers = HeaderMap::from_iter([(http::header::LINK, link)]);
         let path = Path::parse("/a").unwrap();
         let target = Target { status: StatusCode::GONE, path, is_passed: true, headers };
         let mut response = HeaderMap::new();

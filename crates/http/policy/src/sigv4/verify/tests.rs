@@ -29,7 +29,7 @@ fn parse(text: &str) -> (Parts, &[u8]) {
     let (method, target) = lines.next().unwrap().split_once(' ').unwrap();
     let mut request = http::Request::builder().method(method).uri(target);
     for (name, value) in lines.map(|line| line.split_once(": ").unwrap()) {
-        request = request.header(name, value);
+        request = request.header(name, value.as_bytes());
     }
     (request.body(()).unwrap().into_parts().0, body.as_bytes())
 }
