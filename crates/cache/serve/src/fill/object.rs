@@ -217,8 +217,34 @@ impl<'a> FillTask<'a> {
         }
         if self.expected().is_none() {
             uncacheable::note(world, request, self.listing.key.key, answer.head.status, terms);
+            self.drop_withdrawn(answer.head.status, terms);
         }
         None
+    }
+
+    /// Drops the expired copy if strangers now get a response that cannot replace it, such as a
+    /// login. Otherwise the origin's next failure would bring the copy back.
+    fn drop_withdrawn(&self, status: StatusCode, terms: Result<Terms, Unstorable>) {
+        let FillTask { world, request, .. } = *self;
+        let Some((entry, copy)) = self.stale().and_then(|it| Some((it, it.copy()?))) else {
+            return;
+        };
+        let is_about_resource = matches!(status.as_u16(), 200..=205 | 300..=303 | 307 | 308)
+            || matches!(status.as_u16(), 401..=404 | 410 | 451);
+        let is_expired = !copy.terms.is_fresh_at(copy.object.head.age_at(world.host.now()));
+        let is_withdrawal = |reason| match reason {
+            Unstorable::MissingFile => false,
+            Unstorable::SetCookie => !status.is_success(),
+            _ => true,
+        };
+        if terms.is_err_and(is_withdrawal)
+            && is_about_resource
+            && is_expired
+            && copy.terms.stale_if_error.is_some()
+            && request.obstacles() == caching::Obstacles::default()
+        {
+            world.store.drop_if(&self.listing.key.key, entry);
+        }
     }
 
     /// What the readers learn of `answer`, which may be a new head for the entry `freshened`.

@@ -140,6 +140,27 @@ fn serve_stale_on_error_lasts_a_day_or_until_a_purge() {
 }
 
 #[test]
+fn failure_brings_no_withdrawn_page_back() {
+    for (status, lines, cookie, expect) in [
+        (403, "", "", 503),
+        (302, "location:/login", "", 503),
+        (200, "cache-control:private", "", 503),
+        (429, "", "", 200),
+        (200, "cache-control:max-age=10|set-cookie:a=b", "", 200),
+        (200, "cache-control:private", "cookie:session=1", 200),
+    ] {
+        let lab = Lab::three_tiers();
+        lab.origin.on("/a", Reply::new(IF_ERROR, "old"));
+        lab.get("e1", "/a").body();
+        lab.wait(11);
+        lab.origin.on("/a", Reply::status(status, lines, "new"));
+        assert_eq!(lab.ask("e1", Ask::get("/a").with(cookie)).answer(), (status, "new".into()));
+        lab.origin.on("/a", Reply::status(503, "", "down"));
+        assert_eq!(lab.get("e1", "/a").status(), expect, "{status} {lines} {cookie}");
+    }
+}
+
+#[test]
 fn time_of_a_copy_on_disk_runs_from_the_soft_purge() {
     let lab = shield_has("cache-control:max-age=9000, stale-if-error=100");
     lab.store("s1").disk_gate.open();
