@@ -80,7 +80,7 @@ pub(crate) fn lifetime(
         (explicit, Some(least)) => {
             return explicit.unwrap_or_default().min(policy.max_ttl()).max(least);
         }
-        (Some(default), None) if is_error && explicit.is_none() => default,
+        (Some(default), None) if explicit.is_none() => default,
         (Some(explicit), None) => explicit.max(policy.min_ttl()),
         (None, None) if status == StatusCode::NOT_FOUND => default.min(NOT_FOUND_LIFETIME),
         (None, None) if is_error => default.min(ERROR_LIFETIME),

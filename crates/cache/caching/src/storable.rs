@@ -600,6 +600,14 @@ mod tests {
     }
 
     #[test]
+    fn ttl_for_a_path_holds_below_the_policys_minimum() {
+        let policy = CachePolicy { min_ttl_seconds: 600, ..CachePolicy::default() };
+        let rules = Rules { default_ttl: Some(secs(1)), ..Rules::of(&policy) };
+        let terms = storable(&Method::GET, &fields(""), StatusCode::OK, &fields(""), &rules);
+        assert_eq!(terms.unwrap().lifetime, secs(1));
+    }
+
+    #[test]
     fn serve_stale_on_error_adds_a_day_and_makes_nothing_storable() {
         let policy = CachePolicy::default();
         let rules = Rules { serves_stale: true, ..Rules::of(&policy) };
