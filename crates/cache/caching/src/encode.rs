@@ -223,8 +223,8 @@ pub fn is_cross_site(request: &HeaderMap) -> bool {
 
 /// The `If-Match` of `request` as it would be if no tag had been weakened; none if it has no weak tag.
 pub fn strong_if_match(request: &HeaderMap) -> Option<HeaderValue> {
-    let given = field::only(request, &IF_MATCH)?.to_str().ok()?;
-    given.contains("W/\"").then(|| given.replace("W/\"", "\"").try_into().ok())?
+    let given = str::from_utf8(field::only(request, &IF_MATCH)?.as_bytes()).ok()?;
+    given.contains("W/\"").then(|| given.replace("W/\"", "\"").into_bytes().try_into().ok())?
 }
 
 /// A coding and its weight in thousandths (RFC 9110 §12.4.2); none if the weight is malformed.
@@ -258,12 +258,13 @@ pub fn forbids_transform(headers: &HeaderMap) -> bool {
 
 /// [`encode_fields`] for the coding with this name.
 pub fn encode_fields_as(headers: &mut HeaderMap, coding: &'static str) {
-    const OF_THE_PLAIN_BYTES: [HeaderName; 5] = [
+    const OF_THE_PLAIN_BYTES: [HeaderName; 6] = [
         CONTENT_LENGTH,
         ACCEPT_RANGES,
         HeaderName::from_static("content-digest"),
         HeaderName::from_static("content-md5"),
         HeaderName::from_static("digest"),
+        HeaderName::from_static("repr-digest"),
     ];
     OF_THE_PLAIN_BYTES.iter().for_each(|name| drop(headers.remove(name)));
     headers.insert(CONTENT_ENCODING, HeaderValue::from_static(coding));

@@ -8,8 +8,11 @@ use bytes::Bytes;
 use caching::{Coding, Encoding};
 use futures_util::future::ready;
 use futures_util::{FutureExt, StreamExt, stream};
+use http::HeaderMap;
+use http::header::{AUTHORIZATION, COOKIE};
 use model::CacheKey;
 use model::limits::CHUNK_BYTES_MAX;
+use model::policy::Names;
 use ports::body::Cut;
 use ports::{Body, BodyError, BodyStream, Chunk, DerivedKind, Encoder};
 
@@ -30,9 +33,21 @@ pub(crate) fn decide(
     representation: &Representation,
 ) -> Option<Encoding> {
     let (head, length) = (representation.head(), representation.body_bytes());
-    let coding = || request.coding_for(representation.is_shared());
+    let coding = || {
+        let is_personal = request.is_cross_site && is_for_one_user(request, &head.headers);
+        request.coding_for(representation.is_shared() && !is_personal)
+    };
     let decide = || caching::encoding(&request.headers, coding(), head, length);
     is_enabled(world, request).then(decide)
+}
+
+/// Whether the credentials of `request` select the stored `response`.
+fn is_for_one_user(request: &CacheRequest, response: &HeaderMap) -> bool {
+    let policy = &request.behavior().cache_policy;
+    let mut names = caching::selectors(response).into_fields();
+    names.extend(policy.headers.listed().iter().map(|it| it.as_header().clone()));
+    names.extend((policy.cookies != Names::None).then_some(COOKIE));
+    [COOKIE, AUTHORIZATION].iter().any(|it| names.contains(it) && request.headers.contains_key(it))
 }
 
 /// Whether any response to `request` may be compressed here.

@@ -152,6 +152,7 @@ fn private_response_to_another_site_is_not_compressed() {
         ("private", "cross-site", ""),
         ("private", "same-origin", "br"),
         ("max-age=60", "cross-site", "br"),
+        ("public, max-age=60|vary:cookie", "cross-site|cookie:session=1", ""),
     ] {
         let lab = lab();
         let lines = format!("cache-control:{control}|content-type:text/html");

@@ -3,13 +3,14 @@
 //! A weak tag never matches there (RFC 9110 §13.1.1). Yet origins of OData and FHIR issue weak tags
 //! and expect them back, so only the origin can say whose `W/` it is.
 
-use http::header::{ACCEPT_ENCODING, EXPECT, IF_MATCH, IF_NONE_MATCH, TRAILER};
-use http::{HeaderName, HeaderValue, Method};
+use http::header::{ACCEPT_ENCODING, EXPECT, IF_MATCH, TRAILER};
+use http::{HeaderName, HeaderValue, Method, StatusCode};
 use ports::resolved::Resolved;
 use serve::World;
 use serve::origin::{self, Outgoing};
 
-/// Reads the resource as the viewer, and puts `strong` into `write` if its tag is strong.
+/// Reads the resource as the viewer, and puts `strong` into `write` if its own tag is strong. A `PUT`
+/// whose URL may not be read is one to a presigned URL of a bucket, which has strong tags.
 pub(super) async fn restore(
     world: &World,
     resolved: &Resolved,
@@ -26,9 +27,9 @@ pub(super) async fn restore(
     for name in write.headers.base().keys().filter(is_about_write) {
         headers.remove(name);
     }
-    headers.insert(IF_NONE_MATCH, strong.clone());
-    let answer = origin::send(world, resolved, read).await;
-    if answer.is_ok_and(|it| caching::Validators::strong(&it.headers).etag.is_some()) {
+    let Ok(answer) = origin::send(world, resolved, read).await else { return };
+    let is_presigned = write.method == Method::PUT && answer.status == StatusCode::FORBIDDEN;
+    if is_presigned || caching::Validators::strong(&answer.headers).etag.is_some() {
         write.headers.edit().insert(IF_MATCH, strong);
     }
 }
