@@ -18,9 +18,10 @@ pub struct Hop<'a> {
 impl Hop<'_> {
     /// Makes `Location` lead to the viewer's URL for the same resource.
     pub fn rewrite(self, headers: &mut HeaderMap) {
-        let location = headers.get(LOCATION).and_then(|value| value.to_str().ok());
-        if let Some(Ok(value)) = location.and_then(|it| self.public(it)).map(HeaderValue::try_from)
-        {
+        let location =
+            headers.get(LOCATION).and_then(|value| str::from_utf8(value.as_bytes()).ok());
+        let public = location.and_then(|it| self.public(it));
+        if let Some(Ok(value)) = public.map(|it| HeaderValue::from_bytes(it.as_bytes())) {
             headers.insert(LOCATION, value);
         }
     }
@@ -29,6 +30,11 @@ impl Hop<'_> {
         let (start, target) = match url::split(location) {
             (None, "", target) if !target.starts_with("//") => (String::new(), target),
             (Some(scheme), authority, target) => (self.start(scheme, authority)?, target),
+            (None, ..) if location.starts_with("//") => {
+                let scheme = if self.tls { "https:" } else { "http:" };
+                let public = self.public(&format!("{scheme}{location}"))?;
+                return Some(public.trim_start_matches(scheme).to_owned());
+            }
             _ => return None,
         };
         let below = self.origin.origin_path.as_ref().map_or("", |path| path.as_str());
@@ -36,7 +42,8 @@ impl Hop<'_> {
         let is_whole_segment = rest.is_empty() || rest.starts_with(['/', '?', '#']);
         // A path that begins with two slashes would be read as a host.
         let rest = rest.trim_start_matches(['/', '\\']);
-        (is_whole_segment && target.starts_with('/')).then(|| format!("{start}/{rest}"))
+        let is_absolute = target.starts_with('/') || location != target;
+        (is_whole_segment && is_absolute).then(|| format!("{start}/{rest}"))
     }
 
     /// What replaces the scheme and authority of a URL; `None` if it leads elsewhere.
@@ -80,6 +87,7 @@ mod tests {
             ("http://app:3000/v1/a", Some("/a")),
             ("http://shop.example:3000/v1/a", Some("/a")),
             ("https://shop.example/v1/a", Some("https://shop.example/a")),
+            ("//app:3000/v1/a", Some("/a")),
             ("/v10/a", None),
             ("/other", None),
             ("v1/a", None),
@@ -92,5 +100,9 @@ mod tests {
             let hop = Hop { origin: &origin, tls: false, requested: &requested };
             assert_eq!(hop.public(location).as_deref(), expect, "{location}");
         }
+        let origin = Origin::at("http://app:3000").unwrap();
+        let hop = Hop { origin: &origin, tls: false, requested: &requested };
+        assert_eq!(hop.public("http://app:3000?a").as_deref(), Some("/?a"));
+        assert_eq!(hop.public("?a"), None);
     }
 }
