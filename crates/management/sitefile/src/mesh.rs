@@ -77,8 +77,7 @@ impl Mesh {
     fn via(&self, origin: &Origin, stored: Option<&Distribution>) -> Option<Vec<NodeName>> {
         let known = || stored.iter().flat_map(|it| &it.origins).filter(|it| it.is_loopback());
         let same = known().find(|it| it.server() == origin.server());
-        let same =
-            same.or_else(|| known().find(|it| it.id == origin.id)).or_else(|| known().next());
+        let same = same.or_else(|| known().find(|it| it.id == origin.id));
         let kept = same.filter(|it| !it.via.is_empty() || self.nodes > 1);
         kept.map(|it| it.via.clone()).or_else(|| self.own_machine.clone())
     }

@@ -80,8 +80,11 @@ impl Origin {
     pub fn is_loopback(&self) -> bool {
         let name = self.domain_name.trim_matches(['[', ']']);
         name == "localhost"
+            || name.ends_with(".localhost")
             || self.local().is_some()
-            || name.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+            || name
+                .parse::<IpAddr>()
+                .is_ok_and(|it| it.to_canonical().is_loopback() || it.is_unspecified())
     }
 }
 
