@@ -36,7 +36,7 @@ use model::{CacheBehavior, Definitions, Distribution};
 
 pub use behavior_guards::{Guard, HiddenGuard, hidden_guards, pattern};
 pub use crls::{certificate_expiries, crl_expiries, expired_crls, issuer_of};
-pub use pattern::covers;
+pub use pattern::{covers, overlap};
 pub use texts::invisible_character;
 
 /// Rows of one list that get a warning.

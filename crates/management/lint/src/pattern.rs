@@ -43,7 +43,7 @@ pub fn covers(wide: &str, narrow: &str) -> bool {
 }
 
 /// Whether some path matches both.
-pub(crate) fn overlap(one: &str, two: &str) -> bool {
+pub fn overlap(one: &str, two: &str) -> bool {
     common_path(one, two).is_some()
 }
 

@@ -119,8 +119,8 @@ fn lost_protection(meant: &CacheBehavior, serving: &CacheBehavior) -> Option<&'s
         && serving.cache_policy.dangerously_cache_private
         && !meant.cache_policy.dangerously_cache_private;
     let policy = "its cache_policy, which keeps private responses out of the cache";
-    let guard = Guard::ALL.into_iter().find(|guard| guard.is_lost(meant, serving));
-    guard.map(Guard::description).or(shares_private.then_some(policy))
+    let mut lost = Guard::ALL.into_iter().filter(|guard| guard.is_lost(meant, serving));
+    lost.find_map(Guard::description).or(shares_private.then_some(policy))
 }
 
 /// Whether `earlier` serves some paths of `signed` to anybody, as `*.jpg` does with `/private/*`.

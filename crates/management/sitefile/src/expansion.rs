@@ -43,8 +43,12 @@ pub(crate) struct WrittenOrigin {
 }
 
 impl Expansion {
-    /// Expands the table of one site.
-    pub(crate) fn of(site: &mut DeTable<'_>, form: Form) -> Result<Expansion, Unusable> {
+    /// Expands the table of one site. `definitions` are the other sections of its file.
+    pub(crate) fn of<'i>(
+        site: &mut DeTable<'i>,
+        form: Form,
+        definitions: &DeTable<'i>,
+    ) -> Result<Expansion, Unusable> {
         let mut expansion = Expansion { form, origins: origins(site), ..Expansion::default() };
         let preset = Preset::take_from(site)?;
         let has_preset = preset.is_some();
@@ -68,7 +72,7 @@ impl Expansion {
             return Ok(expansion);
         }
         let default = layers::table_mut(site, DEFAULT).cloned().unwrap_or_default();
-        let layers = Layers { base, default, has_preset };
+        let layers = Layers { base, default, has_preset, definitions };
         let special = Vec::from_iter(tables(&mut preset, BEHAVIORS).map(|(_, it)| mem::take(it)));
         preset.remove(BEHAVIORS);
         keep_own_ttls(site, &mut preset);
@@ -83,7 +87,7 @@ impl Expansion {
     fn behaviors<'i>(
         &mut self,
         site: &mut DeTable<'i>,
-        layers: &Layers<'i>,
+        layers: &Layers<'_, 'i>,
         mut special: Vec<DeTable<'i>>,
         span: &Range<usize>,
     ) -> Result<(), Unusable> {
@@ -105,16 +109,20 @@ impl Expansion {
             self.named_guards.push(Guard::ALL.into_iter().filter(|it| names(own, *it)).collect());
             let same = special.iter().position(|it| pattern(it) == pattern(own));
             let under = layers.under(own, same.map(|at| special.remove(at)), inherits);
+            let under = under.map_err(|bad| bad.within(&format!("{BEHAVIORS}[{at}]")))?;
             layers::fill(own, &under, &path, &mut self.added);
             // A guard may be lifted that only a later behavior has.
             let is_guard = |key: &str| Guard::ALL.iter().any(|it| it.key_and_opening().0 == key);
             retain(own, |key, value| !is_guard(key) || value.as_bool() != Some(false));
+            if let Some(functions) = layers::table_mut(own, "functions") {
+                retain(functions, |_, value| value.as_bool() != Some(false));
+            }
         }
         let empty = Spanned::new(span.clone(), DeValue::Array(DeArray::new()));
         if let DeValue::Array(list) = site.entry(key(BEHAVIORS, span)).or_insert(empty).get_mut() {
-            for behavior in special {
+            for behavior in special.into_iter().filter_map(|it| layers.of_preset(it)) {
                 self.added.push(format!("{BEHAVIORS}[{}]", list.len()));
-                list.push(Spanned::new(span.clone(), DeValue::Table(layers.of_preset(behavior))));
+                list.push(Spanned::new(span.clone(), DeValue::Table(behavior)));
             }
         }
         Ok(())
@@ -156,8 +164,8 @@ impl Expansion {
         let Some(hidden) = hidden_guards(site, self.form.is_site).find(is_unnamed) else {
             return Ok(());
         };
-        let [own, later] = [hidden.earlier, hidden.later].map(|at| &site.cache_behaviors[at]);
-        let (own, later) = (lint::pattern(own), lint::pattern(later));
+        let [own, later] =
+            [hidden.earlier, hidden.later].map(|at| lint::pattern(&site.cache_behaviors[at]));
         let (key, opening) = hidden.guard.key_and_opening();
         let closing = match hidden.is_within {
             true => format!("repeat its {key} here"),
@@ -202,24 +210,24 @@ impl Expansion {
     pub fn closed_paths(&self, site: &Distribution, stored: &Distribution) -> Vec<String> {
         let mut closed = Vec::new();
         for (at, (new, named)) in site.cache_behaviors.iter().zip(&self.named_guards).enumerate() {
-            let same = |it: &&model::CacheBehavior| {
-                lint::pattern(it).trim_start_matches('/')
-                    == lint::pattern(new).trim_start_matches('/')
-            };
-            let Some(old) = stored.cache_behaviors.iter().find(same) else { continue };
-            let guards =
-                Guard::ALL.into_iter().filter(|it| !named.contains(it) && it.is_lost(new, old));
-            let loses_methods = self.has_added(&format!("{BEHAVIORS}[{at}].allowed_methods"))
-                && site.methods_of(new).names().len() < stored.methods_of(old).names().len();
-            let methods = loses_methods.then_some(("allowed_methods", "false"));
-            closed.extend(guards.map(Guard::key_and_opening).chain(methods).map(
-                |(key, opening)| {
-                    format!(
-                        "{} inherits {key}; {key} = {opening} keeps it open",
-                        lint::pattern(new)
-                    )
-                },
-            ));
+            let pattern = lint::pattern(new);
+            let earlier = || site.cache_behaviors[..at].iter().map(lint::pattern);
+            // The stored behaviors from which it takes paths. One for all of these hides the rest.
+            let listed = &stored.cache_behaviors;
+            let last = listed.iter().position(|it| lint::covers(lint::pattern(it), pattern));
+            let before = listed[..last.map_or(listed.len(), |at| at + 1)].iter().filter(|it| {
+                let old = lint::pattern(it);
+                lint::overlap(old, pattern) && !earlier().any(|it| lint::covers(it, old))
+            });
+            let inherited = Guard::ALL.into_iter().filter(|it| !named.contains(it));
+            // A redirect closes nothing.
+            for guard in inherited.filter(|it| *it != Guard::Redirect) {
+                if before.clone().any(|old| guard.is_lost(new, old)) {
+                    let (key, opening) = guard.key_and_opening();
+                    closed
+                        .push(format!("{pattern} inherits {key}; {key} = {opening} keeps it open"));
+                }
+            }
         }
         closed
     }
@@ -394,6 +402,26 @@ mod tests {
                 .is_some()
         );
         assert!(file("dangerously_cache_private").unwrap_err().contains("is not inherited"));
+    }
+
+    #[test]
+    fn own_keys_lie_over_a_named_policy_or_are_refused() {
+        let keys = "origin = 'a'\ndefault_cache_behavior.cache_policy = 'shop'\n\
+            cache_behaviors = [{ path_pattern = '/a', cache_policy.default_ttl_seconds = 60 }]";
+        let policy = "[[cache_policy]]\nname = 'shop'\ncookies.whitelist = ['language']";
+        let policy = &site("site", &format!("{keys}\n{policy}")).cache_behaviors[0].cache_policy;
+        assert_eq!((policy.default_ttl_seconds, policy.cookies.has("language")), (60, true));
+        assert!(parse("site", keys).unwrap_err().contains("shop, which is not in this file"));
+    }
+
+    #[test]
+    fn writes_to_a_bucket_are_not_inherited() {
+        let keys = "origins.domain_name = 's3'\n\
+            origins.access = { kind = 's3', region = 'eu', credentials = 'env' }\n\
+            cache_behaviors.path_pattern = '/a'\n\
+            default_cache_behavior.allowed_methods = ['GET', 'HEAD', 'OPTIONS', 'PUT', 'POST', 'PATCH', 'DELETE']";
+        let site = site("site", keys);
+        assert_eq!(site.methods_of(&site.cache_behaviors[0]).names(), ["GET", "HEAD"]);
     }
 
     #[test]

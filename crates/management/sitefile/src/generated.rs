@@ -38,7 +38,9 @@ const LIFETIMES: [&str; 4] = [
     "cache_policy = 'CachingDisabled'",
 ];
 /// What else a behavior may have. No two have the same key.
-const OTHERS: [&str; 7] = [
+const OTHERS: [&str; 9] = [
+    "esi = true",
+    "functions.viewer_response = 'headers'",
     "bypass.cookies = ['member']",
     "bypass.paths = ['/mine/*']",
     "compress = false",

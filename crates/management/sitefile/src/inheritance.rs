@@ -2,40 +2,51 @@
 //! default behavior, its behavior for the same pattern, and the site's default behavior.
 
 use model::origin::ORIGIN_ID;
+use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::contents::Unusable;
 use crate::layers::{self, get, over, retain, table_mut};
 
 /// What every behavior inherits.
 const ALWAYS: [&str; 3] =
     ["trusted_key_groups", "viewer_protocol_policy", "response_headers_policy"];
 /// What one inherits that asks an origin.
-const WITH_ORIGIN: [&str; 5] =
-    ["functions", "field_level_encryption", "bypass", "compress", "serve_stale_on_error"];
+const WITH_ORIGIN: [&str; 6] = [
+    "allowed_methods",
+    "functions",
+    "field_level_encryption",
+    "bypass",
+    "compress",
+    "serve_stale_on_error",
+];
 /// What one inherits that has the default behavior's origin.
-const WITH_SAME_ORIGIN: [&str; 3] = ["allowed_methods", "cache_policy", "origin_request_policy"];
+const WITH_SAME_ORIGIN: [&str; 5] =
+    ["cache_policy", "origin_request_policy", "esi", "esi_content_types", "esi_continue_on_error"];
 const POLICIES: [&str; 3] = ["cache_policy", "origin_request_policy", "response_headers_policy"];
 /// These would cut or contradict a behavior's own TTL.
 const TTL_BOUNDS: [&str; 3] = ["min_ttl_seconds", "max_ttl_seconds", "heuristic_max_ttl_seconds"];
 const DEFAULT_TTL: &str = "default_ttl_seconds";
 
 /// The layers of one site.
-pub(crate) struct Layers<'i> {
+pub(crate) struct Layers<'a, 'i> {
     /// The preset's default behavior, over the defaults.
     pub(crate) base: DeTable<'i>,
     /// The site's default behavior, as it is written.
     pub(crate) default: DeTable<'i>,
     pub(crate) has_preset: bool,
+    /// The sections of the file with named policies.
+    pub(crate) definitions: &'a DeTable<'i>,
 }
 
-impl<'i> Layers<'i> {
+impl<'i> Layers<'_, 'i> {
     /// What lies under the default behavior.
     pub(crate) fn under_default(&self) -> DeTable<'i> {
         let mut under = self.base.clone();
         if has_fixed_response(&self.default) {
             retain(&mut under, |key, _| ALWAYS.contains(&key));
         }
-        fit_ttl(&mut under, &self.default);
+        fit(&mut under, &self.default);
         under
     }
 
@@ -45,15 +56,22 @@ impl<'i> Layers<'i> {
         own: &DeTable<'i>,
         special: Option<DeTable<'i>>,
         inherits: bool,
-    ) -> DeTable<'i> {
-        let mut parent = self.parent(special.as_ref());
+    ) -> Result<DeTable<'i>, Unusable> {
+        let has_same_origin = target(own) == target(&self.default);
+        let mut parent = self.default.clone();
+        for key in
+            POLICIES.into_iter().filter(|it| inherits && (has_same_origin || ALWAYS.contains(it)))
+        {
+            self.unfold(&mut parent, own, key)?;
+        }
+        let mut parent = heritable(parent, special.as_ref());
         let is_blocked = inherits
             && integer(&parent, "fixed_response.response_code").is_some_and(|code| code >= 400)
             && !own.contains_key("fixed_response")
             && !own.contains_key("target_origin_id");
         retain(&mut parent, |key, value| match key {
             "fixed_response" => is_blocked,
-            // A name cannot be merged with a table.
+            // Its own policy replaces a managed one.
             _ if POLICIES.contains(&key) && value.is_str() && own.contains_key(key) => false,
             "bypass" => inherits || self.has_preset,
             _ => {
@@ -69,40 +87,81 @@ impl<'i> Layers<'i> {
             retain(policy, |key, _| !TTL_BOUNDS.contains(&key));
         }
         let mut base = over(special.unwrap_or_default(), &self.base);
-        fit_ttl(&mut base, &parent);
+        fit(&mut base, &parent);
         let mut under = over(parent, &base);
         let asks_origin = !is_blocked && !has_fixed_response(own);
-        let has_same_origin = target(own) == target(&self.default);
+        let lacks_esi = own.get("esi").is_some_and(|it| it.get_ref().as_bool() == Some(false));
         retain(&mut under, |key, _| match key {
             "fallback_page" => false,
+            "esi_content_types" | "esi_continue_on_error"
+                if lacks_esi && !own.contains_key(key) =>
+            {
+                false
+            }
             "fixed_response" => is_blocked,
             _ if ALWAYS.contains(&key) => true,
             _ => asks_origin && (has_same_origin || WITH_ORIGIN.contains(&key)),
         });
-        fit_ttl(&mut under, own);
-        under
+        fit(&mut under, own);
+        Ok(under)
     }
 
-    /// The preset's behavior `special`, which is a part of the default behavior's paths.
-    pub(crate) fn of_preset(&self, special: DeTable<'i>) -> DeTable<'i> {
-        let parent = self.parent(Some(&special));
-        over(parent, &over(special, &self.under_default()))
+    /// The preset's behavior `special`, which is a part of the default behavior's paths. A fixed
+    /// response needs none.
+    pub(crate) fn of_preset(&self, special: DeTable<'i>) -> Option<DeTable<'i>> {
+        let parent = heritable(self.default.clone(), Some(&special));
+        let mut base = over(special, &self.base);
+        fit(&mut base, &parent);
+        (!has_fixed_response(&parent)).then(|| over(parent, &base))
     }
 
-    /// The default behavior without what must be chosen for each pattern.
-    fn parent(&self, special: Option<&DeTable<'i>>) -> DeTable<'i> {
-        let mut parent = self.default.clone();
-        if let Some(policy) = table_mut(&mut parent, "cache_policy") {
-            retain(policy, |key, value| !widens_sharing(key, value));
-        }
-        // Static files are the same whatever the site's own login cookie is.
-        if special.is_some_and(|it| get(it, "bypass.cookies").is_some())
-            && let Some(bypass) = table_mut(&mut parent, "bypass")
-        {
-            bypass.remove("cookies");
-        }
-        parent
+    /// Replaces the name of the policy `key` in `parent` by its keys, if `own` adds some to them.
+    fn unfold(
+        &self,
+        parent: &mut DeTable<'i>,
+        own: &DeTable<'i>,
+        key: &str,
+    ) -> Result<(), Unusable> {
+        let adds =
+            own.get(key).and_then(|it| it.get_ref().as_table()).is_some_and(|it| !it.is_empty());
+        let Some(policy) = parent.get_mut(key).filter(|_| adds).map(Spanned::get_mut) else {
+            return Ok(());
+        };
+        let Some(name) = policy.as_str().filter(|it| !model::policy::is_reserved(it)) else {
+            return Ok(());
+        };
+        let listed = self.definitions.get(key).and_then(|it| it.get_ref().as_array());
+        let mut tables = listed.into_iter().flatten().filter_map(|it| it.get_ref().as_table());
+        let named =
+            tables.find(|it| it.get("name").and_then(|it| it.get_ref().as_str()) == Some(name));
+        let Some(mut keys) = named.cloned() else {
+            let problem = format!(
+                "would lose the keys of the default behavior's {name}, which is not in this file: move \
+                 it here, name a policy, or write inherit = false and all keys"
+            );
+            return Err(Unusable { key: key.to_owned(), problem });
+        };
+        keys.remove("name");
+        *policy = DeValue::Table(keys);
+        Ok(())
     }
+}
+
+/// The default behavior `parent` without what must be chosen for each pattern.
+fn heritable<'i>(mut parent: DeTable<'i>, special: Option<&DeTable<'i>>) -> DeTable<'i> {
+    if let Some(policy) = table_mut(&mut parent, "cache_policy") {
+        retain(policy, |key, value| !widens_sharing(key, value));
+    }
+    // All methods are the default, except for a signed origin, where they must be chosen.
+    let allows_writes = |it: &DeValue<'_>| it.as_array().is_some_and(|it| it.len() > 3);
+    retain(&mut parent, |key, value| key != "allowed_methods" || !allows_writes(value));
+    // Static files are the same whatever the site's own login cookie is.
+    if special.is_some_and(|it| get(it, "bypass.cookies").is_some())
+        && let Some(bypass) = table_mut(&mut parent, "bypass")
+    {
+        bypass.remove("cookies");
+    }
+    parent
 }
 
 /// Whether this key of a cache policy lets a response reach viewers whom it otherwise would not.
@@ -125,8 +184,11 @@ pub(crate) fn widening_key(policy: &model::CachePolicy) -> Option<String> {
     Some(key.into_inner().into_owned())
 }
 
-/// Keeps the default TTL of `under` within the bounds of `own`, whose author could not remove it.
-fn fit_ttl<'i>(under: &mut DeTable<'i>, own: &DeTable<'i>) {
+/// Keeps the times in `under` from contradicting those of `own`, whose author could not remove them.
+fn fit<'i>(under: &mut DeTable<'i>, own: &DeTable<'i>) {
+    if integer(own, "cache_policy.stale_if_error_seconds") == Some(0) {
+        under.remove("serve_stale_on_error");
+    }
     let [min, max] = ["cache_policy.min_ttl_seconds", "cache_policy.max_ttl_seconds"];
     let policy = get(own, "cache_policy").and_then(|it| it.get_ref().as_str());
     if integer(own, max) == Some(0) || policy == Some("CachingDisabled") {

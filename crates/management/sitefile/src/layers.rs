@@ -48,6 +48,12 @@ pub(crate) fn fill<'i>(
             // Not every flag is false by default.
             (DeValue::Boolean(false), DeValue::Boolean(_)) => {}
             (DeValue::Boolean(false), _) => drop(own.remove(name)),
+            (cleared, DeValue::Table(_))
+                if SELECTIONS.contains(&name)
+                    && let Some(word) = without_list(cleared) =>
+            {
+                *cleared = DeValue::String(word.into());
+            }
             (DeValue::Table(own), DeValue::Table(under))
                 if is_merged(name, own.keys().eq(under.keys())) =>
             {
@@ -71,6 +77,17 @@ pub(crate) fn fill<'i>(
 /// Whether two tables of this `name` are merged.
 pub(crate) fn is_merged(name: &str, have_same_keys: bool) -> bool {
     MERGED.contains(&name) || SELECTIONS.contains(&name) && have_same_keys
+}
+
+/// What a selection with an empty list means.
+fn without_list(selection: &DeValue<'_>) -> Option<&'static str> {
+    let is_empty = |key| {
+        selection.get(key).and_then(|it| it.get_ref().as_array()).is_some_and(|it| it.is_empty())
+    };
+    [("allExcept", "all"), ("whitelist", "none")]
+        .into_iter()
+        .find(|it| is_empty(it.0))
+        .map(|it| it.1)
 }
 
 /// What makes an item the same as another: its text, its name, or the header that it sets.

@@ -29,7 +29,7 @@ impl Mesh {
         let nodes = &status.nodes;
         // Machines behind one NAT may share a public address.
         let is_beside = |one: &NodeStatus, other: &NodeStatus| {
-            let (own, theirs) = (one.address.ip(), other.address.ip());
+            let [own, theirs] = [one, other].map(|it| it.address.ip());
             one.name == other.name
                 || own.is_loopback() && theirs.is_loopback()
                 || own == theirs && !is_public(own)

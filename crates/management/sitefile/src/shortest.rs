@@ -181,11 +181,20 @@ impl<'a> Writer<'a> {
 
     /// A named cache policy stays, since what it has decides whether it may be inherited.
     fn pattern(&self, at: usize) -> Table {
-        let keys = self.whole[BEHAVIORS][at].as_table().into_iter().flatten();
+        let keys = || self.whole[BEHAVIORS][at].as_table().into_iter().flatten();
         let is_kept = |key: &str, value: &Value| {
             key == "path_pattern" || key == "cache_policy" && value.is_str()
         };
-        keys.filter(|it| is_kept(it.0, it.1)).map(|it| (it.0.clone(), it.1.clone())).collect()
+        let kept = keys().filter(|it| is_kept(it.0, it.1));
+        let mut table = Table::from_iter(kept.map(|it| (it.0.clone(), it.1.clone())));
+        // No table can lie over a named policy that is not in the file.
+        let is_named =
+            |key: &str| self.whole["default_cache_behavior"].get(key).is_some_and(Value::is_str);
+        if self.spelling == Spelling::Site && keys().any(|(key, it)| it.is_table() && is_named(key))
+        {
+            table.insert("inherit".into(), false.into());
+        }
+        table
     }
 
     /// `table` with `cache` for the TTLs at the end of its `origin_responses`.

@@ -103,11 +103,16 @@ impl Site {
         let forms = short_forms::expand(root).map_err(mistake)?;
         SITE.convert_units(root, &mut literals).map_err(mistake)?;
         spelling::correct(root);
-        let expansions =
-            contents::tables(root, "distribution").zip(forms).map(|((at, site), form)| {
-                Expansion::of(site, form).map_err(|bad| bad.within(&format!("distribution[{at}]")))
-            });
-        let expansions = expansions.collect::<Result<Vec<_>, _>>().map_err(mistake)?;
+        let mut policies = toml::de::DeTable::new();
+        for (key, list) in root.iter().filter(|it| it.0.get_ref().ends_with("_policy")) {
+            policies.insert(key.clone(), list.clone());
+        }
+        let mut expansions = Vec::new();
+        for ((at, site), form) in contents::tables(root, "distribution").zip(forms) {
+            let within =
+                |bad: contents::Unusable| mistake(bad.within(&format!("distribution[{at}]")));
+            expansions.push(Expansion::of(site, form, &policies).map_err(within)?);
+        }
         screening::check(root, authorize).map_err(mistake)?;
         let mut warnings = aliases::reduce(root).map_err(mistake)?;
         secrets::read(root, sources).map_err(mistake)?;

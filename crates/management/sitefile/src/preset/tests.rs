@@ -117,6 +117,19 @@ fn lists_add_up_and_an_empty_one_clears() {
 }
 
 #[test]
+fn every_preset_takes_a_fixed_response_and_a_cleared_selection() {
+    for name in names() {
+        read(&name, "default_cache_behavior.fixed_response.response_code = 503");
+        let (site, _) =
+            read(&name, "default_cache_behavior.cache_policy.query_strings.allExcept = []");
+        assert!(
+            site.behaviors().all(|(_, it)| it.cache_policy.query_strings == Names::All),
+            "{name}"
+        );
+    }
+}
+
+#[test]
 fn unknown_preset_is_an_error_that_lists_the_known_ones() {
     let text = "[[distribution]]\nname = 'a'\norigin = 'http://app'\npreset = 'joomla'";
     let error = Site::parse(text).unwrap_err().summary("site.toml");
