@@ -40,7 +40,8 @@ pub(crate) async fn place(
             challenges.push(Challenge { proof, token: challenge.token.clone() });
         }
     }
-    let key = KeyPair::generate().map_err(|error| OrderError::Vault(error.to_string()))?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+        .map_err(|error| OrderError::Vault(error.to_string()))?;
     let name = Order::key_name(&order.host);
     let key = client.safe.seal(&name, key.serialize_pem().as_bytes());
     let place = Change::Place {

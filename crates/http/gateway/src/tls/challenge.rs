@@ -15,7 +15,7 @@ pub(crate) const PROTOCOL: &[u8] = b"acme-tls/1";
 
 /// The settings for one such connection; none if `host` cannot be in a certificate.
 pub(crate) fn config(host: &str, proof: &[u8; 32]) -> Option<Arc<ServerConfig>> {
-    let key = KeyPair::generate().ok()?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).ok()?;
     let mut params = CertificateParams::new([host.to_owned()]).ok()?;
     params.distinguished_name = DistinguishedName::new();
     params.custom_extensions = vec![CustomExtension::new_acme_identifier(proof)];

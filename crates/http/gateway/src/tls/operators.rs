@@ -67,7 +67,8 @@ pub fn accept_operators(
 }
 
 fn unsigned() -> CertifiedKey {
-    let key = KeyPair::generate().expect("the provider makes ECDSA keys");
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+        .expect("the provider makes ECDSA keys");
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, "a node of a Shoal mesh");
     let certificate = params.self_signed(&key).expect("the key can sign").der().clone();
