@@ -308,6 +308,10 @@ impl AsyncWrite for Guest {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if self.line.is_secured().is_none() {
+            // Nothing was written, and opening would wait for the caller.
+            return Poll::Ready(Ok(()));
+        }
         self.poll_line(context, |stream, context| stream.poll_flush(context))
     }
 
