@@ -90,7 +90,9 @@ def build(checkout):
 
 
 def compiled_files(checkout):
-    return {path for path in checkout.glob("target/debug/deps/*") if path.suffix != ".d"}
+    files = {path for path in checkout.glob("target/debug/build/*/*/out/*") if path.suffix != ".d"}
+    assert files, "Cargo has another layout"
+    return files
 
 
 def last_release_is_built_once_with_the_libraries_of_the_checkout(directory):

@@ -108,8 +108,8 @@ def compile_workspace(source: Path) -> list[Any]:
 def remove_artifacts(artifacts: list[Any]) -> None:
     """Frees the space that the release's own crates take in the build directory."""
     files = [Path(name) for one in artifacts for name in one["filenames"]]
-    # Of the program, Cargo names only a hard link to its file in `deps`.
-    for path in list(build_directory().glob("debug/deps/shoal-*")):
+    # Of the program, Cargo names only a hard link to its own file.
+    for path in list(build_directory().glob("debug/build/shoal/*/out/shoal*")):
         if any(map(path.samefile, files)):
             files.append(path)
     for path in files:

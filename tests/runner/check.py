@@ -146,8 +146,8 @@ class Checkout:
 
     def built(self):
         """The test programs that Cargo has built, by their profile's directory and their target."""
-        files = self.root.glob("target/*/.fingerprint/*/test-*.json")
-        return {f"{file.parents[2].name} {file.stem.removeprefix('test-')}" for file in files}
+        files = self.root.glob("target/*/build/*/*/fingerprint/test-*.json")
+        return {f"{file.parents[4].name} {file.stem.removeprefix('test-')}" for file in files}
 
 
 def expect(seen, expected):
