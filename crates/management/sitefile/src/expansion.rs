@@ -133,7 +133,13 @@ impl Expansion {
         if !self.form.is_site {
             return;
         }
-        site.http_version.get_or_insert(HttpVersion::Http2And3);
+        // HTTP/3 cannot ask for the client certificates of one site.
+        let has_http3 = site.client_roots.is_none();
+        site.http_version.get_or_insert(if has_http3 {
+            HttpVersion::Http2And3
+        } else {
+            HttpVersion::Http2
+        });
         for (origin, written) in site.origins.iter_mut().zip(&self.origins) {
             // A rewritten redirect belongs to one host, so aliases could share no copy.
             origin.rewrite_location |= !written.names_rewrite_location && !site.aliases_share_cache;
