@@ -13,7 +13,7 @@ import interface
 from check import assert_contains, unpack
 from kit import Mesh, eventually
 from last_release import COMMIT, ROOT, git
-from mixed import NEW_KEYS
+from mixed import FILE_KEYS, NEW_KEYS
 from record import observe
 
 REFUSAL = "needs 7 or later: upgrade old to 0.6, or remove its `mesh.protocol`"
@@ -53,7 +53,8 @@ def every_new_setting_of_a_site_is_refused_beside_the_last_release(_new, _old):
     path = "cluster/site.schema.json"
     added = set(leaves(json.loads((ROOT / path).read_text())))
     added -= set(leaves(json.loads(at_last_release(path))))
-    unlisted = sorted(line for line in added if not any(f"/{key}/" in line for key in NEW_KEYS))
+    keys = NEW_KEYS + FILE_KEYS
+    unlisted = sorted(line for line in added if not any(f"/{key}/" in line for key in keys))
     assert not unlisted, "add these to `model::protocol::new_key`:\n" + "\n".join(unlisted)
 
 

@@ -17,7 +17,9 @@ PHOTO = "/images/photo.png"
 IMAGE = f"{PHOTO}?w=32"
 CROPPED = f"{IMAGE}&crop=faces"
 # The keys of sites that the last release does not know.
-NEW_KEYS = ["share_if_public", "redirect_target"]
+NEW_KEYS = ["share_if_public", "redirect_target", "serve_stale_on_error"]
+# New keys that `shoal apply` expands, and no node stores.
+FILE_KEYS = ["inherit"]
 PRESETS = ["wordpress", "nextjs", "spa", "video"]
 
 
@@ -113,11 +115,13 @@ def presets_apply_beside_an_old_node_and_new_keys_do_not(new: str, old: str) -> 
         for node in mesh.nodes:
             for preset in PRESETS:
                 node.apply(site.replace("origins =", f'preset = "{preset}"\norigins ='))
+            node.apply(site.replace("[distribution", "[site"))
         following = site.replace("http_port", 'follow_redirects = ["a.invalid"], http_port')
         rule = "[[distribution.origin_responses]]\nredirect_target = true\ndefault_ttl_seconds = 9"
         sites = {
             "share_if_public": site.replace("{ max_ttl", "{ share_if_public = true, max_ttl"),
             "redirect_target": following + rule,
+            "serve_stale_on_error": site + "serve_stale_on_error = true",
         }
         for key in NEW_KEYS:
             (mesh.directory / "new.toml").write_text(sites[key])
