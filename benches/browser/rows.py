@@ -25,6 +25,8 @@ CHROME = {
     "priority": "u=2, i",
 }
 SESSION = {"cookie": CHROME["cookie"] + "; session=8f14e45fceea167a5a36dedd4bea2543"}
+# Only a cookie that Shoal ignores. Another one makes it confirm each new file by a second request.
+ANONYMOUS = {"cookie": CHROME["cookie"].split(";")[0]}
 # Of a page's files, most are small, and a few have most of the bytes.
 MIX_KIB = [1, 1, 1, 2, 2, 4, 4, 4, 8, 8, 8, 16, 16, 16, 32, 32, 32, 64, 64, 256]
 
@@ -159,6 +161,7 @@ ROWS = [
         name="miss",
         what="stored miss of 1 KiB, HTTP/1.1, no TLS",
         paths=[image(1, UNIQUE)],
+        headers=ANONYMOUS,
         reaches_origin=True,
     ),
 ]
@@ -182,6 +185,7 @@ SHOAL_ROWS = [
         "fill",
         "new objects of 16 KiB",
         [image(16, UNIQUE)],
+        headers=ANONYMOUS,
         reaches_origin=True,
         connections=1,
         streams=1,
