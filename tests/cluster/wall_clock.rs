@@ -35,6 +35,8 @@ impl WallClock {
             ("FAKETIME_TIMESTAMP_FILE", &self.file().display().to_string()),
             ("FAKETIME_NO_CACHE", "1"),
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+            // Otherwise the timed waits of jemalloc's threads return at once, and they spin.
+            ("FAKETIME_FORCE_MONOTONIC_FIX", "0"),
         ];
         variables.map(|(name, value)| (name.to_owned(), value.to_owned())).into()
     }
