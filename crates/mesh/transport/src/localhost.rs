@@ -31,10 +31,8 @@ impl Localhost {
     /// Makes a new one, which is valid for ten years.
     pub fn draw(now: SystemTime) -> Result<Localhost, TransportError> {
         let validity = Validity::of_authority(now);
-        let (key, authority_key) = (
-            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
-            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
-        );
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
+        let authority_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let mut authority = dated(validity);
         authority.distinguished_name.push(DnType::CommonName, "shoal on this machine");
         authority.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
