@@ -347,7 +347,7 @@ pub(crate) fn field<'a>(answer: &'a Answer, name: &str) -> &'a str {
 /// Writes `NAME.pem` and `NAME.key`.
 pub(crate) fn certify(directory: &Path, name: &str, hosts: &[&str]) -> Result<()> {
     let hosts: Vec<String> = hosts.iter().map(|host| (*host).to_owned()).collect();
-    let key = KeyPair::generate()?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     let certificate = CertificateParams::new(hosts)?.self_signed(&key)?;
     std::fs::write(directory.join(format!("{name}.key")), key.serialize_pem())?;
     std::fs::write(directory.join(format!("{name}.pem")), certificate.pem())?;
