@@ -27,8 +27,8 @@ fn requests_stay_within_their_budget() {
     with_all(&["valgrind", "h2load", "/usr/sbin/haproxy", "/usr/sbin/nginx"], async || {
         let _turn = stage::turn_alone().await?;
         let mut bench = Command::new(BENCH);
-        // CI sets it. It overrides the profile, and changes what the compiler inlines.
-        bench.env_remove("CARGO_INCREMENTAL");
+        // With either, Cargo overrides the profile, which changes what the compiler inlines.
+        bench.env_remove("CARGO_INCREMENTAL").env_remove("CI");
         let output = bench.arg("--check").args(ROWS).output().await?;
         let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
         ensure!(output.status.success(), "{out}{err}");
