@@ -306,7 +306,7 @@ impl Origin {
             return self.domain_name.clone();
         }
         let port = if self.uses_tls(false) { self.https_port } else { self.http_port };
-        format!("{}:{port}", self.domain_name)
+        [self.domain_name.as_str(), ":", itoa::Buffer::new().format(port)].concat()
     }
 
     /// The name that its certificate must have, for a request with this `host`. S3's certificates do
