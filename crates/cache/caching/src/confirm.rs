@@ -51,7 +51,13 @@ pub fn is_page(response: &HeaderMap) -> bool {
 pub fn is_file(status: StatusCode, response: &HeaderMap) -> bool {
     matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
         && !is_page(response)
-        && (EntityTag::of(response).is_some() || is_large_and_dated(response))
+        && (has_tag_of_file(response) || is_large_and_dated(response))
+}
+
+/// File servers date their weak tags. Without a date, one may stand for the data of a script that
+/// adds a token for each viewer (RFC 9110 §8.8.1).
+fn has_tag_of_file(response: &HeaderMap) -> bool {
+    EntityTag::of(response).is_some_and(|it| it.is_strong() || response.contains_key(LAST_MODIFIED))
 }
 
 /// The bytes of such a file cost too much, so its date and its exact length stand for them.
@@ -146,6 +152,8 @@ mod tests {
         let held = format!("last-modified:{NOON}");
         assert_eq!(verdict(&held, 304, &held), Confirmation::Incomplete);
         assert_eq!(verdict("etag:W/\"1\"", 304, "etag:W/\"1\""), Confirmation::Incomplete);
+        assert!(!is_file(StatusCode::OK, &fields("etag:W/\"1\"|content-length:9")));
+        assert!(is_file(StatusCode::OK, &fields(&format!("etag:W/\"1\"|{held}"))));
         let sized = |bytes| fields(&format!("{held}|content-length:{bytes}"));
         assert!(!is_file(StatusCode::OK, &sized(SLICED_BYTES_MIN - 1)));
         assert!(is_file(StatusCode::OK, &sized(SLICED_BYTES_MIN)));
