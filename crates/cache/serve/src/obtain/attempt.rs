@@ -31,6 +31,8 @@ pub(super) struct Attempt {
     pub(super) is_limited: bool,
     /// Until when that limit has last held it.
     pub(super) throttled_until: Option<Moment>,
+    /// When a fill that it joined last showed that the origin answers.
+    pub(super) answered_at: Option<Moment>,
     /// Whether it has waited for a response that was not for it.
     pub(super) has_waited_in_vain: bool,
 }

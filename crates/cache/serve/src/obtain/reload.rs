@@ -67,7 +67,12 @@ pub(super) fn has_waited_enough(
 ) -> bool {
     let Some(until) = attempt.throttled_until.filter(|_| attempt.is_reload) else { return false };
     found.copy().is_some_and(|it| it.object.head.requested_at >= until)
-        || now.since(request.arrived_at) >= RELOAD_TIMEOUT
+        || silence(request, attempt, now) >= RELOAD_TIMEOUT
+}
+
+/// For how long the origin has not answered. A response for another viewer is an answer too.
+fn silence(request: &CacheRequest, attempt: &Attempt, now: Moment) -> Duration {
+    now.since(attempt.answered_at.unwrap_or(request.arrived_at))
 }
 
 /// Whether a higher tier has answered another request's `fill` with a copy that it would have
@@ -136,13 +141,13 @@ impl Context<'_> {
 
     /// Waits for the head of the fill of `reader`, or else serves the fresh copy.
     pub(super) async fn copy_if_late(&mut self, reader: &Reader) -> Option<Step> {
-        let Context { world, request, .. } = &*self;
+        let Context { world, request, attempt, .. } = &*self;
         // A peer with a copy of its own serves that, and is to get the new response.
         if request.accept_stale != AcceptStale::AlsoOnError {
             return None;
         }
         let copy = async {
-            let waited = world.host.now().since(request.arrived_at);
+            let waited = silence(request, attempt, world.host.now());
             world.host.sleep(RELOAD_TIMEOUT.saturating_sub(waited)).await;
             plain_hit(world, request).await
         };

@@ -72,7 +72,14 @@ impl Context<'_> {
         }
         self.attempt.has_joined = may_read;
         self.account.collapsed = may_read;
-        let mut fill_head = match reader.head().await {
+        let head = reader.head().await;
+        if let Ok(Some(answer)) = &head
+            && !answer.is_stale
+            && !answer.head.status.is_server_error()
+        {
+            self.attempt.answered_at = Some(self.world.host.now());
+        }
+        let mut fill_head = match head {
             _ if !may_read => return Step::Retry(RetryReason::CacheChanged),
             Ok(Some(fill_head)) => fill_head,
             Ok(None) => return Step::Retry(RetryReason::Moved),

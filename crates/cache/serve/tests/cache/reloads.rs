@@ -187,6 +187,25 @@ fn reload_waits_for_a_slow_origin() {
 }
 
 #[test]
+fn crowd_of_reloads_waits_for_a_slow_origin_whose_page_has_become_private() {
+    let lab = warm_mesh();
+    let gates = [(); 4].map(|()| Gate::default());
+    let private = |gate| Reply::new("cache-control:private", "new").held_at(gate);
+    lab.origin.on("/a", private(&gates[0]));
+    let crowd = Vec::from_iter((0..2 * RELOADS_MAX).map(|_| reload(&lab, "e1", RELOADS[1])));
+    // The origin answers every three seconds.
+    for [gate, next] in gates.array_windows() {
+        pass_ticks(&lab, 60);
+        lab.origin.on("/a", private(next));
+        gate.open();
+        lab.run();
+    }
+    gates[3].open();
+    lab.run();
+    assert!(crowd.iter().all(|viewer| viewer.body() == "new"));
+}
+
+#[test]
 fn reload_gets_the_fresh_copy_after_five_seconds_and_the_fetch_goes_on() {
     let (lab, gate) = (Lab::three_tiers(), Gate::default());
     let leader = reload_while_origin_hangs(&lab, "e1", &gate);
