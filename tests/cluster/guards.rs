@@ -168,11 +168,15 @@ async fn function_leads_past_no_other_function_and_to_no_guarded_server() -> Res
         default_cache_behavior.functions.viewer_request = 'route'";
     owner.write("blog.toml", blog)?;
     owner.ok("apply blog.toml").await?;
-    ensure!(page(&stage, "blog", "/b").await?.starts_with("/b"));
-    owner.write("shop.toml", site(&stage, "shop", BLOCK))?;
+    for guard in [keys, BLOCK] {
+        owner.write("shop.toml", site(&stage, "shop", guard))?;
+        owner.ok("apply shop.toml").await?;
+        let refused = page(&stage, "blog", "/c").await?;
+        ensure!(refused.starts_with("502") && refused.contains("another site guards"), "{refused}");
+    }
+    owner.write("shop.toml", site(&stage, "shop", ""))?;
     owner.ok("apply shop.toml").await?;
-    let refused = page(&stage, "blog", "/c").await?;
-    ensure!(refused.starts_with("502") && refused.contains("another site guards"), "{refused}");
+    ensure!(page(&stage, "blog", "/b").await?.starts_with("/b"));
     stage.end().await
 }
 

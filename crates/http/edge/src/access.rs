@@ -9,6 +9,7 @@ use caching::{CDN_LOOP, Expectation};
 use http::StatusCode;
 use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
+use model::origin::Server;
 use model::{CacheBehavior, Origin};
 use policy::{Denied, Scheme};
 use ports::Account;
@@ -147,9 +148,15 @@ pub(crate) fn chosen_origin(world: &World, resolved: &Resolved) -> Result<(), Re
     }
     let (state, target) = (world.ledger.state(), resolved.target());
     let stored = state.distribution(&resolved.distribution.name);
-    let is_named = |server: &_| stored.is_some_and(|it| it.contacted_servers().contains(server));
+    let named = stored.map(|it| it.contacted_servers()).unwrap_or_default();
+    // The guarded origin with that port may be the site's own.
+    let has_port = |port| named.iter().any(|it| it.is_private() && it.port() == port);
+    let is_guarded = |it: &Server| {
+        state.is_guarded_or_behind_function(it)
+            || state.may_be_other_name_of_guarded(it) && !has_port(it.port())
+    };
     let mut servers = target.origin().into_iter().flat_map(Origin::servers);
-    if servers.any(|it| state.is_guarded(&it) && !is_named(&it)) {
+    if servers.any(|it| is_guarded(&it) && !named.contains(&it)) {
         let reason = "another site guards the origin that a function chose: list it in origins";
         return Err(RuleAnswer::new(StatusCode::BAD_GATEWAY, "guarded-origin", reason).into());
     }

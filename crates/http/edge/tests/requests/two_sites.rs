@@ -174,3 +174,33 @@ fn no_site_lowers_the_limit_of_another() {
         assert_eq!(lab.origin.count() - before, 8, "{server}");
     }
 }
+
+#[test]
+fn other_names_of_a_guarded_private_origin_count_as_that() {
+    let lab = lab();
+    let origins = json!([{ "id": "origin", "domain_name": "hr" }]);
+    let keys =
+        json!({ "aliases": ["other.example"], "origins": origins, "rules": [{ "block": true }] });
+    write(&lab, vec![put(Kind::Distribution, "other", keys)]);
+    let state = lab.world("n1").ledger.state();
+    let is_it = |url| {
+        model::Origin::at(url).unwrap().servers().any(|it| state.may_be_other_name_of_guarded(&it))
+    };
+    assert!(["http://app", "http://app.internal", "http://127.1"].into_iter().all(is_it));
+    assert!(!["http://app.example", "http://app:81"].into_iter().any(is_it));
+}
+
+#[test]
+fn first_site_closes_beside_a_function_that_may_guard_its_origin() {
+    let lab = lab();
+    let origins = json!([{ "id": "origin", "domain_name": "app.example" }]);
+    let first = put(Kind::Distribution, "site", json!({ "aliases": ["*"], "origins": origins }));
+    write(&lab, vec![first, other_site(json!({ "domain_name": "app.example" }))]);
+    let status = || lab.ask("n1", Ask::get("/").at_host("192.0.2.1")).status();
+    assert_eq!(status(), 200);
+    let behavior =
+        json!({ "functions": { "viewer_request": "theirs" }, "target_origin_id": "origin" });
+    let keys = json!({ "aliases": ["other.example"], "origins": origins, "default_cache_behavior": behavior });
+    write(&lab, vec![put(Kind::Distribution, "other", keys)]);
+    assert_eq!(status(), 421);
+}

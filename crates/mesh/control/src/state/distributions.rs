@@ -22,6 +22,8 @@ pub(super) struct Distributions {
     shares: CacheShares,
     /// For each server behind sites that restrict viewers, how often they name it.
     guarded: OrdMap<Server, usize>,
+    /// The same with the sites that have a function, which may check a password as in CloudFront.
+    perhaps_guarded: OrdMap<Server, usize>,
     /// Whether the site of `shoal serve` would give everybody what such a server has.
     first_site_bypasses_guards: bool,
 }
@@ -51,8 +53,21 @@ impl State {
         self.distributions.guarded.contains_key(server)
     }
 
-    /// Whether `server` has the unusual port of such an origin with a private address, for which any
-    /// DNS name may stand.
+    /// The same, or whether `server` is private, and behind a function that may check a password.
+    pub fn is_guarded_or_behind_function(&self, server: &Server) -> bool {
+        self.is_guarded(server)
+            || server.is_private() && self.distributions.perhaps_guarded.contains_key(server)
+    }
+
+    /// Whether `server` is private, and has the port of such an origin, which has further names such
+    /// as `127.1` and its machine's. Behind a function, only an origin on the loopback counts.
+    pub fn may_be_other_name_of_guarded(&self, server: &Server) -> bool {
+        let loopback = || Origin::at(&format!("http://localhost:{}", server.port())).ok();
+        let is_closed = |it: Origin| it.servers().any(|it| self.is_guarded_or_behind_function(&it));
+        server.is_private() && (self.may_be_guarded(server) || loopback().is_some_and(is_closed))
+    }
+
+    /// Whether `server` is guarded, or may be another name of such an origin with a private address.
     pub(super) fn may_be_guarded(&self, server: &Server) -> bool {
         let later = server.first_with_port().map(|first| self.distributions.guarded.range(first..));
         let mut alike = later.into_iter().flatten().take_while(|it| it.0.port() == server.port());
@@ -139,6 +154,9 @@ impl Distributions {
         for server in guarded_servers(&distribution) {
             *self.guarded.entry(server).or_default() += 1;
         }
+        for server in perhaps_guarded_servers(&distribution) {
+            *self.perhaps_guarded.entry(server).or_default() += 1;
+        }
         self.named.insert(distribution.name.clone(), distribution);
         self.judge_first_site();
     }
@@ -157,27 +175,39 @@ impl Distributions {
         if !old.cache_share.is_default() {
             self.shares.0.remove(name);
         }
-        for server in guarded_servers(&old) {
-            if let Some((server, count @ 2..)) = self.guarded.remove_with_key(&server) {
-                self.guarded.insert(server, count - 1);
-            }
-        }
+        guarded_servers(&old).for_each(|server| count_down(&mut self.guarded, &server));
+        perhaps_guarded_servers(&old).for_each(|it| count_down(&mut self.perhaps_guarded, &it));
         self.judge_first_site();
     }
 
     fn judge_first_site(&mut self) {
         self.first_site_bypasses_guards = self.with_alias("*").is_some_and(|(_, site)| {
-            let own = |server: &Server| guarded_servers(site).filter(|it| it == server).count();
-            let is_guarded = |server| self.guarded.get(&server) > Some(&own(&server));
-            site.name.as_str() == FIRST_SITE
-                && !site.admits_no_stranger()
+            let own =
+                |server: &Server| perhaps_guarded_servers(site).filter(|it| it == server).count();
+            let is_guarded = |server| self.perhaps_guarded.get(&server) > Some(&own(&server));
+            is_open_first_site(site)
                 && site.origins.iter().flat_map(Origin::servers).any(is_guarded)
         });
     }
 }
 
+fn is_open_first_site(site: &Distribution) -> bool {
+    site.name.as_str() == FIRST_SITE && !site.admits_no_stranger()
+}
+
+fn count_down(counts: &mut OrdMap<Server, usize>, server: &Server) {
+    if let Some((server, count @ 2..)) = counts.remove_with_key(server) {
+        counts.insert(server, count - 1);
+    }
+}
+
 fn guarded_servers(site: &Distribution) -> impl Iterator<Item = Server> {
-    let origins = if site.restricts_viewers() { &site.origins[..] } else { &[] };
+    perhaps_guarded_servers(site).filter(|_| site.restricts_viewers())
+}
+
+fn perhaps_guarded_servers(site: &Distribution) -> impl Iterator<Item = Server> {
+    let has_function = site.behaviors().any(|(_, it)| it.request_function().is_some());
+    let origins = if site.restricts_viewers() || has_function { &site.origins[..] } else { &[] };
     origins.iter().flat_map(Origin::servers)
 }
 

@@ -22,9 +22,10 @@ impl Server {
         Server { host: if is_loopback { "localhost".to_owned() } else { host }, port }
     }
 
-    /// The first of all servers with its port, unless that is one of the web's own.
+    /// The first of all servers with its port, unless it is an ordinary server of the public web.
     pub fn first_with_port(&self) -> Option<Server> {
-        (![80, 443].contains(&self.port)).then(|| Server { port: self.port, host: String::new() })
+        let is_ordinary = [80, 443].contains(&self.port) && !self.is_private();
+        (!is_ordinary).then(|| Server { port: self.port, host: String::new() })
     }
 
     /// Its port.
@@ -32,13 +33,19 @@ impl Server {
         self.port
     }
 
-    /// Whether its host is an address that is not public. Resolvers also read `127.1` and
+    /// Whether its host is an address or a name that is not public. Resolvers also read `127.1` and
     /// `0x7f000001` as addresses, and no top-level domain begins with a digit.
     pub fn is_private(&self) -> bool {
         let last = self.host.rsplit('.').next().unwrap_or_default();
         match self.host.parse() {
             Ok(address) => !is_public(address),
-            Err(_) => self.host == "localhost" || last.starts_with(|it: char| it.is_ascii_digit()),
+            // Tunnels and folders have their owners.
+            Err(_) if self.host.contains("://") => false,
+            Err(_) => {
+                last == self.host
+                    || ["internal", "local"].contains(&last)
+                    || last.starts_with(|it: char| it.is_ascii_digit())
+            }
         }
     }
 }

@@ -53,7 +53,7 @@ fn token_that_may_not_purge_still_changes_the_origin() {
     let mut log = two_sites(true);
     let writer = model::Token { can: [Right::Write].into(), ..token("writer", &["a"]) };
     log.apply(vec![Change::put(writer)]).unwrap();
-    assert_eq!(log.purges_with("writer", write([at_origin("new")])), ["a soft /*"]);
+    assert_eq!(log.purges_with("writer", write([at_origin("new.example")])), ["a soft /*"]);
 }
 
 #[test]

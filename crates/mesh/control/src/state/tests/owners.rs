@@ -35,7 +35,7 @@ pub(super) fn site_with(name: &str, mut keys: Value) -> Change {
         keys["aliases"] = json!([format!("{name}.test")]);
     }
     if keys.get("origins").is_none() {
-        keys["origin"] = format!("http://app-{name}").into();
+        keys["origin"] = format!("http://app-{name}.example").into();
     }
     Change::put(document(Kind::Distribution, keys))
 }
@@ -288,7 +288,7 @@ fn only_the_operator_lets_a_site_share_the_limit_of_another() {
     for key in ["requests_max", "connections_max"] {
         let mut log = two_sites(true);
         let limited = |name, max: u32| {
-            let origins = json!([{ "id": "origin", "domain_name": "app", key: max }]);
+            let origins = json!([{ "id": "origin", "domain_name": "app.example", key: max }]);
             write([site_with(name, json!({ "origins": origins }))])
         };
         log.submit("a", limited("a", 8)).unwrap();
