@@ -14,10 +14,10 @@ use std::sync::Arc;
 
 use flow::rate_limit::Limit;
 use http::{HeaderMap, HeaderValue, StatusCode};
-use model::rule::{Action, Mode, RateLimit, Variable, Variables};
+use model::rule::{Action, Auth, Mode, RateLimit, Variable, Variables};
 use model::{Attributes, Distribution, Path, Rule, Viewer};
 use policy::cors::is_allowed_preflight;
-use policy::rules::{Destination, Match, Request};
+use policy::rules::{Destination, Match, Request, forward_auth};
 use ports::Account;
 use ports::account::RuleMatches;
 use ports::resolved::Resolved;
@@ -87,7 +87,9 @@ pub(crate) fn find_guards(
     let state = edge.world.ledger.state();
     let view = request_of(request, request.viewer?);
     let mut matches = view.guards_after_function(&Lookups::of(edge, &state));
-    matches.retain(|it| !is_met(it.index) && !rules[it.index].allow);
+    // A server for forward authentication may decide by the path.
+    let is_due = |index: usize| !is_met(index) || rules[index].forward_auth.is_some();
+    matches.retain(|it| is_due(it.index) && !rules[it.index].allow);
     let variables = request.rule_effects.as_ref().and_then(|it| it.variables.clone());
     (!matches.is_empty()).then_some(Found { matches, variables })
 }
@@ -268,11 +270,36 @@ impl Rules {
         }
         (effects.is_unknown, effects.miss_limits) = (self.is_unknown, self.miss_limits.clone());
         if let Some(resolved) = rewritten {
+            if !self.is_preflight && !effects.applied.is_empty() {
+                let path = &resolved.requested_url.path;
+                Box::pin(self.authenticate_rewritten(edge, (request, viewer), path)).await?;
+            }
             behaviors::rewrite(request, resolved, account);
             account.target = Some(request.resolved.target());
         }
         request::remove_token_parameters(&effects.applied, &mut request.resolved);
         request.rule_effects = Some(effects);
+        Ok(())
+    }
+
+    /// Asks the servers for forward authentication that guard the `path` to which a rule rewrites
+    /// `request` about that path, since they may decide by it.
+    async fn authenticate_rewritten(
+        &mut self,
+        edge: &Arc<Edge>,
+        (request, viewer): (&mut ViewerRequest, Viewer),
+        path: &Path,
+    ) -> Result<(), Refusal> {
+        let view = Request { path, ..request_of(request, viewer) };
+        let handshake = request.handshake.as_deref();
+        let allowed_io = request.allowed_io;
+        let demanded = view.authentications(&Lookups::of(edge, &edge.world.ledger.state()));
+        for method in demanded.into_iter().filter(|it| matches!(it, Auth::Forward(_))) {
+            let renewed = forward_auth::with_cookies(&request.headers, &self.set_cookies);
+            let shown = (Request { headers: &renewed, ..view }, handshake);
+            let identity = auth::check(edge, shown, method, Mode::Enforce, allowed_io).await?;
+            self.set_cookies.extend(identity.set_cookies);
+        }
         Ok(())
     }
 
@@ -330,7 +357,8 @@ impl Rules {
                 if rule.basic_auth.is_some() && is_enforced {
                     access::protect_password(edge, request)?;
                 }
-                let shown = (view, request.handshake.as_deref());
+                let renewed = forward_auth::with_cookies(&request.headers, &self.set_cookies);
+                let shown = (Request { headers: &renewed, ..view }, request.handshake.as_deref());
                 let identity =
                     Box::pin(auth::check(edge, shown, method, rule.mode, request.allowed_io))
                         .await?;

@@ -106,6 +106,30 @@ fn authenticated_response_is_stored_only_if_shared_and_then_by_identity() {
 }
 
 #[test]
+fn server_for_authentication_is_asked_about_a_rewritten_path_too() {
+    let auth = json!({ "forward_auth": { "url": "http://sso.example/auth" } });
+    let lab = with_rules(json!([auth, { "when": { "path": "/en/*" }, "rewrite": "/$1" }]));
+    lab.origin.by("/auth", |seen| match seen.headers["x-forwarded-uri"] == "/a" {
+        true => Reply::status(403, "", ""),
+        false => Reply::new("", ""),
+    });
+    assert_eq!(statuses(&lab, ["/a", "/en/a", "/en/b"]), [403, 403, 200]);
+    lab.origin.by("/auth", |seen| {
+        let uri = seen.headers["x-forwarded-uri"].to_str().unwrap();
+        match (uri, seen.headers["cookie"].to_str().unwrap()) {
+            ("/en/b", "a=1; session=old") => Reply::new("set-cookie:session=new; Secure", ""),
+            ("/b", "a=1; session=new") => Reply::new("", ""),
+            _ => Reply::status(401, "", ""),
+        }
+    });
+    let renewed = lab.ask("e1", Ask::get("/en/b").with("cookie:a=1; session=old"));
+    assert_eq!(
+        (renewed.status(), renewed.header("set-cookie")),
+        (200, "session=new; Secure".into())
+    );
+}
+
+#[test]
 fn beyond_the_budget_hits_and_stale_copies_are_served_and_known_viewers_wait() {
     let lab = Lab::alone();
     lab.configure(|shop| {

@@ -1,12 +1,15 @@
 //! The request to a server for forward authentication, with the headers that Traefik, Caddy and
 //! nginx's `auth_request` send.
 
+use std::borrow::Cow;
+
 use http::header::{self, HeaderName};
 use http::{HeaderMap, HeaderValue};
 use model::rule::Target;
 use model::{Authority, RequestHeaders, percent};
 
 use super::Request;
+use crate::cookies;
 use crate::proxies::{spelled, tell_arrival};
 
 /// The headers for the server. It gets no body, and must not answer for the viewer's copy.
@@ -36,6 +39,23 @@ pub fn headers(request: &Request<'_>) -> HeaderMap {
         ("x-real-ip", request.viewer.to_string()),
     ] {
         headers.insert(name, HeaderValue::try_from(value).expect("a parsed request is printable"));
+    }
+    headers
+}
+
+/// `headers` with the cookies that a server has just set. It may accept the old ones only once.
+pub fn with_cookies<'a>(
+    headers: &'a RequestHeaders,
+    set_cookies: &[HeaderValue],
+) -> Cow<'a, RequestHeaders> {
+    let mut headers = Cow::Borrowed(headers);
+    for line in set_cookies.iter().filter_map(|it| it.to_str().ok()) {
+        let pair = line.split(';').next().unwrap_or_default();
+        let Some((name, _)) = pair.split_once('=') else { continue };
+        cookies::remove(headers.to_mut(), name.trim());
+        let others = headers.get_all(header::COOKIE).iter().map(HeaderValue::as_bytes);
+        let all = Vec::from_iter(others.chain([pair.as_bytes()])).join(&b"; "[..]);
+        cookies::replace(headers.to_mut(), &all);
     }
     headers
 }
