@@ -130,6 +130,14 @@ fn server_for_authentication_is_asked_about_a_rewritten_path_too() {
 }
 
 #[test]
+fn removed_header_is_removed_with_underscores_too() {
+    let lab = with_rules(json!([{ "request_headers": { "remove": ["Remote-User"] } }]));
+    lab.ask("e1", Ask::get("/a").with("remote_user:admin|x_other:1")).body();
+    let seen = &lab.origin.seen()[0].headers;
+    assert!(!seen.contains_key("remote_user") && seen.contains_key("x_other"));
+}
+
+#[test]
 fn beyond_the_budget_hits_and_stale_copies_are_served_and_known_viewers_wait() {
     let lab = Lab::alone();
     lab.configure(|shop| {

@@ -32,6 +32,8 @@ impl SetHeaders {
         variables: Option<&Variables>,
         headers: &mut HeaderMap,
     ) {
+        let usual = changes.remove.iter().filter(|name| !name.as_str().contains('_'));
+        usual.for_each(|name| remove_alike(name, headers));
         change(changes, variables, |_, _| true, headers);
         for (name, value) in &changes.set {
             let is_keyed = Variable::all_in(value.as_str()).all(Variable::is_keyed);
@@ -121,19 +123,21 @@ pub(crate) fn is_unkeyed(distribution: &Distribution, name: &HeaderName) -> bool
 }
 
 /// Removes what a viewer has sent under the name of an identity header, or of one that a rule sets.
-/// The origin trusts an identity header whatever the mode of its rule is. To a CGI program, `X_User`
-/// is `X-User` too.
+/// The origin trusts an identity header whatever the mode of its rule is.
 pub fn remove_forged(distribution: &Distribution, headers: &mut HeaderMap) {
-    let unified = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
     let methods = distribution.rules.iter().filter_map(|rule| rule.auth());
     let identity = methods.flat_map(|auth| auth.identity_headers());
     for own in identity.chain(distribution.rules.reserved_headers()) {
-        let is_alike = |name: &&HeaderName| {
-            name.as_str().bytes().map(unified).eq(own.as_str().bytes().map(unified))
-        };
-        let alike: Vec<_> = headers.keys().filter(is_alike).cloned().collect();
-        alike.iter().for_each(|name| drop(headers.remove(name)));
+        remove_alike(own, headers);
     }
+}
+
+/// To a CGI program, `X_User` is `X-User` too.
+fn remove_alike(own: &FieldName, headers: &mut HeaderMap) {
+    let unified = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
+    model::fields::remove_where(headers, |name| {
+        name.as_str().bytes().map(unified).eq(own.as_str().bytes().map(unified))
+    });
 }
 
 /// The headers for an origin that were `packed`.
