@@ -103,6 +103,7 @@ impl Import<'_> {
         let (mut config, unknown) = json::read::<C>(export.config).map_err(in_file)?;
         fill(&mut config);
         let mut cx = Context::new(key, Scope::Import(&self.names));
+        cx.refuse_unknown_guards(export.config);
         let keys = config.translate(&mut cx).map_err(in_file)?;
         self.result.documents.push(cx.document(keys).map_err(in_file)?);
         let unknown =

@@ -142,6 +142,21 @@ fn import_blocks_the_paths_whose_guard_it_leaves_out() {
 }
 
 #[test]
+fn import_blocks_a_site_whose_client_certificates_it_leaves_out() {
+    for (key, value, is_blocked) in [
+        ("ViewerMtlsConfig", json!({ "Mode": "required" }), true),
+        ("ViewerMtlsConfig", json!({ "Mode": "optional" }), false),
+        ("ConnectionFunctionAssociation", json!({ "Id": "a" }), true),
+    ] {
+        let mut config = distribution(json!({ "CachePolicyId": OPTIMIZED }));
+        config[key] = value;
+        let imported = import(&[("a.json".into(), config)], None).unwrap();
+        let site = imported.documents[0].as_distribution().unwrap();
+        assert_eq!(site.restricts_viewers(), is_blocked, "{key}");
+    }
+}
+
+#[test]
 fn ids_lead_to_their_resources_and_back() {
     for random in [0, 1, u128::MAX, 0x1234_5678_9abc_def0_0fed_cba9_8765_4321] {
         let ids = [

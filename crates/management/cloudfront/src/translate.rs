@@ -108,6 +108,19 @@ impl<'a> Context<'a> {
         }
     }
 
+    /// Does that for the guards in an exported `config` that the API's shapes lack.
+    pub(crate) fn refuse_unknown_guards(&mut self, config: &Value) {
+        if config["ViewerMtlsConfig"]["Mode"] == "required" {
+            let message = "its trust store is not exported: set client_ca_file, and add a rule \
+                with client_certificate";
+            self.refuse_guard("InvalidArgument", "ViewerMtlsConfig", "*", message);
+        }
+        if config["ConnectionFunctionAssociation"]["Id"].as_str().is_some_and(|it| !it.is_empty()) {
+            let message = "Shoal has no functions for connections: write its checks as rules";
+            self.refuse_guard("InvalidArgument", "ConnectionFunctionAssociation", "*", message);
+        }
+    }
+
     fn warn(&mut self, at: &str, message: impl Display) {
         self.warnings.push(format!("{at}: {message}"));
     }
