@@ -41,6 +41,10 @@ async fn apply_removes_a_guard_that_was_set_by_hand_only_with_yes() -> Result<()
         let refused = owner.run("apply open.toml").await?;
         ensure!(refused.code == 1 && refused.err.contains("block for all requests"), "{refused:?}");
         ensure!(refused.err.contains("--yes") && is_blocked(&stage).await?, "{refused:?}");
+        let renamed = site(&stage, "shop", "").replacen("shop", "store", 1);
+        owner.write("renamed.toml", renamed)?;
+        let refused = owner.run("apply renamed.toml --prune").await?;
+        ensure!(refused.code == 1 && refused.err.contains("block for all requests"), "{refused:?}");
         owner.ok("apply open.toml --yes").await?;
         ensure!(!is_blocked(&stage).await?);
     }

@@ -228,7 +228,7 @@ async fn apply(
         note_stale_if_error(&distributions);
     }
     let (sites, others) = ((&*distributions, &present), (&*definitions, &defined));
-    guards::confirm(sites, others, arguments, &globals.admin).await?;
+    guards::confirm(sites, others, &pruned, arguments, &globals.admin).await?;
     inherited::confirm(&closed, arguments)?;
     if writer.earlier(identity).await?.is_some() {
         report.leave_unchanged();

@@ -64,7 +64,11 @@ pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::R
     })
 }
 
-async fn named(admin: &Admin, names: &BTreeSet<&str>) -> anyhow::Result<Vec<Arc<Distribution>>> {
+/// The stored sites with these `names`.
+pub(super) async fn named(
+    admin: &Admin,
+    names: &BTreeSet<&str>,
+) -> anyhow::Result<Vec<Arc<Distribution>>> {
     let mut found = Vec::new();
     for names in Vec::from_iter(names.iter().copied()).chunks(NAMES_PER_REQUEST) {
         let target = format!("/v1/distributions?secrets=true&names={}", names.join(","));
