@@ -91,16 +91,21 @@ fn ignored(site: &Distribution, warnings: &mut Warnings) {
 fn origin_responses(site: &Distribution, warnings: &mut Warnings) {
     let is_obeyed = |name: &FieldName| {
         let is_target = |it: &CacheBehavior| it.cache_policy.cache_control_targets.contains(name);
-        caching(site).any(|it| name.as_str() == "cache-control" || is_target(it))
+        let mut obeying = caching(site).filter(|it| !it.cache_policy.dangerously_cache_private);
+        obeying.any(|it| name.as_str() == "cache-control" || is_target(it))
     };
     let forbids_sharing = |value: &FieldValue| {
         let value = String::from_utf8_lossy(value.as_header().as_bytes()).to_ascii_lowercase();
-        value.split(',').any(|directive| matches!(directive.trim(), "private" | "no-store"))
+        let has = |wanted: &[&str]| value.split(',').any(|it| wanted.contains(&it.trim()));
+        has(&["private", "no-store", "no-cache"])
+            || has(&["max-age=0"]) && !value.contains("s-maxage") && !value.contains("stale-")
     };
     for (at, rule) in site.origin_responses.iter().enumerate() {
         let has_path =
             rule.path_pattern.as_ref().is_some_and(|it| !pattern::covers(it.as_str(), "*"));
-        if has_path || !rule.content_types.is_empty() || rule.redirect_target {
+        let has_pages = rule.status_codes.is_empty()
+            || rule.status_codes.iter().any(|it| !matches!(it, 301 | 308 | 404 | 410));
+        if has_path || !has_pages || !rule.content_types.is_empty() || rule.redirect_target {
             continue;
         }
         let sets =
@@ -109,8 +114,11 @@ fn origin_responses(site: &Distribution, warnings: &mut Warnings) {
             rule.remove_headers.iter().any(|it| it.as_str() == "cache-control" && is_obeyed(it));
         let message = "overrides `private` on every page, so one viewer may get another's: use \
             default_ttl_seconds instead, or add path_pattern or content_types";
-        let keys = [("set_headers", sets), ("remove_headers", removes)];
-        warnings.add_each(&format!("origin_responses[{at}]"), &keys, message);
+        for (key, _) in
+            [("set_headers", sets), ("remove_headers", removes)].iter().filter(|it| it.1)
+        {
+            warnings.add_exposure(format!("origin_responses[{at}].{key}"), message.to_owned());
+        }
     }
 }
 

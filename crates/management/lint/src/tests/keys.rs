@@ -46,13 +46,21 @@ fn cache_control_that_is_replaced_on_every_page() {
     check_all(
         "[[origin_responses]]",
         &[
-            (&week, "origin_responses[0].set_headers: overrides `private`…default_ttl_seconds"),
+            (
+                &week,
+                "error: origin_responses[0].set_headers: overrides `private`…default_ttl_seconds",
+            ),
             (&format!("{week}; status_codes = [200]; path_pattern = '/*'"), "overrides `private`"),
             (&set("CDN-Cache-Control", "max-age=60"), "overrides `private`"),
             ("remove_headers = ['Cache-Control']", "remove_headers: overrides `private`"),
             (&format!("{week}; path_pattern = '/static/*'"), ""),
             (&format!("{week}; content_types = ['image/*']"), ""),
             (&set("Cache-Control", "private, no-store"), ""),
+            (&set("Cache-Control", "max-age=0, must-revalidate"), ""),
+            (&set("Cache-Control", "max-age=0, s-maxage=60"), "overrides `private`"),
+            (&set("Cache-Control", "max-age=0, stale-if-error=60"), "overrides `private`"),
+            (&format!("{week}; status_codes = [302]"), "overrides `private`"),
+            (&format!("{week}; status_codes = [404]"), ""),
             ("status_codes = [200]; default_ttl_seconds = 604800", ""),
         ],
     );
