@@ -108,6 +108,11 @@ async fn rollback_undoes_the_last_change_or_names_it() -> Result<()> {
     let owner = Operator::at(&stage, NODE);
     owner.write("f.js", "function handler(event) { return event.request; }")?;
     owner.ok("function put f.js").await?;
+    owner.ok("function publish f").await?;
+    let refused = owner.run("rollback").await?;
+    ensure!(refused.code == 1 && refused.err.contains("was not published"), "{refused:?}");
+    owner.write("f.js", "function handler(other) { return other.request; }")?;
+    owner.ok("function put f.js").await?;
     for keys in ["", BLOCK] {
         owner.write("shop.toml", site(&stage, "shop", keys))?;
         owner.ok("apply shop.toml").await?;

@@ -140,6 +140,15 @@ fn write_again(
         let number = target.number;
         Error::Invalid(format!("to: version {number} is a deletion: use `shoal delete`"))
     })?;
+    // A write without published code leaves that as it is.
+    let is_published = |it: &Document| matches!(it, Document::Function(it) if it.live.is_some());
+    if state.resource(key).is_some_and(|it| is_published(&it.document)) && !is_published(&document)
+    {
+        return Err(Error::Invalid(format!(
+            "the {key} was not published in version {}: publish other code, or take it out of its sites",
+            target.number
+        )));
+    }
     let version = if_version.or_else(|| Some(state.resource(key)?.version));
     let condition = version.map_or(Condition::Absent, Condition::Version);
     let tags = crate::manual_guards::tags(state, &document, Some(target.tags.clone()));
