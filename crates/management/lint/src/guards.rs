@@ -25,15 +25,29 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             });
             let regex = is_like_regex(path)
                 .then(|| "is no regular expression: write *, or use path_regex".into());
-            if let Some(message) = placeholder.or(regex).or_else(|| invisible_character(path)) {
+            let list = is_like_list(path).then(|| {
+                "is one path: write a list such as [\"/a/*\", \"/b/*\"], without spaces".into()
+            });
+            let message = placeholder.or(regex).or(list);
+            if let Some(message) = message.or_else(|| invisible_character(path)) {
                 warnings.add_exposure(format!("rules[{at}].when.path"), message);
             }
+        }
+        let regexes = rule.when.path_regex.iter().filter(|_| protects);
+        if regexes.map(|it| it.literal_start()).any(|it| !it.is_empty() && it[0] != b'/') {
+            let message = "never matches, since every path begins with a slash: write ^/";
+            warnings.add_exposure(format!("rules[{at}].when.path_regex"), message.to_owned());
         }
     }
     if site.client_roots.is_some() && site.rules.iter().all(|it| it.client_certificate.is_none()) {
         let message = "no certificate is required: add a rule with client_certificate = {}";
         warnings.add_exposure("client_roots".to_owned(), message.to_owned());
     }
+}
+
+/// Several paths in one text, or one with a space at its end.
+fn is_like_list(path: &str) -> bool {
+    [",/", "%20/", "|/", "%7C/"].iter().any(|it| path.contains(it)) || path.ends_with("%20")
 }
 
 /// `/.*` and `/*/.*` are meant for hidden files, and `/c$` is a share of Windows.
@@ -64,6 +78,14 @@ mod tests {
             (block("/users/:id.json"), Some("rules[0].when.path")),
             (block("/admin/.*$"), Some("rules[0].when.path")),
             (block("/wiki/Special:Users"), None),
+            (block("/admin/*,/staff/*"), Some("rules[0].when.path")),
+            (block("/admin/* /staff/*"), Some("rules[0].when.path")),
+            (block("/admin/*|/staff/*"), Some("rules[0].when.path")),
+            (block("/admin/* "), Some("rules[0].when.path")),
+            (block("/My Files/a,b"), None),
+            (refuse("when.path_regex = '^admin/'"), Some("rules[0].when.path_regex")),
+            (refuse("when.path_regex = 'admin/'"), None),
+            (refuse("when.path_regex = '^a?/admin/'"), None),
             (block("/users/[id]/admin"), Some("rules[0].when.path")),
             (block("/admin/.*"), Some("rules[0].when.path")),
             (block("/users/{id}.json"), Some("rules[0].when.path")),

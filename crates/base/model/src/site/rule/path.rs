@@ -144,7 +144,7 @@ impl PathRegex {
     }
 
     /// What all paths that it matches begin with, in some case, as far as that is obvious.
-    pub(super) fn literal_start(&self) -> &[u8] {
+    pub fn literal_start(&self) -> &[u8] {
         let anchored = self.as_str().strip_prefix('^').filter(|rest| !rest.contains('|'));
         let rest = anchored.unwrap_or_default().as_bytes();
         let is_literal = |byte: &&u8| byte.is_ascii_alphanumeric() || b"/-_".contains(byte);
