@@ -51,6 +51,24 @@ async fn apply_and_rollback_purge_what_they_outdate_and_say_so() -> Result<()> {
     ensure!(undone.contains("site shop: soft purge of the default behavior\n"), "{undone}");
     is_from("/staging").await?;
 
+    let static_files = "[[distribution.cache_behaviors]]\npath_pattern = '/static/*'";
+    let private =
+        "[distribution.default_cache_behavior.cache_policy]\ndangerously_cache_private = true";
+    write(&format!("{static_files}\n{private}"))?;
+    owner.ok("apply shop.toml").await?;
+    write(static_files)?;
+    // A node that returns to the last release cannot tell the copies of the default behavior.
+    let planned = deploy.ok("apply shop.toml --dry-run").await?;
+    ensure!(planned.contains("site shop: hard purge of /*\n"), "{planned}");
+    owner.write(
+        "new.toml",
+        "[[site]]\nname = 'new'\ndomains = ['new.example']\norigin = 'app.example'",
+    )?;
+    owner.ok("apply new.toml").await?;
+    let planned = deploy.ok("apply shop.toml --dry-run").await?;
+    ensure!(planned.contains("site shop: hard purge of the default behavior\n"), "{planned}");
+
+    write("origin_path = '/live'")?;
     owner.ok("delete site shop").await?;
     owner.ok("apply shop.toml").await?;
     is_from("/live").await?;

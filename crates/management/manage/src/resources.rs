@@ -185,7 +185,7 @@ impl Session {
                     check_resolved(&state, &after)?;
                     // The leader finds the same, and logs them.
                     let purges = after.purges_since(&state, &sites, &batch.purges).into_iter();
-                    outdated.extend(purges.map(|it| follow::for_all_members(&members, it)));
+                    outdated.extend(purges.map(|it| follow::for_all_members(&members, &state, it)));
                 }
                 Err(refusal) if dry_run => return Err(self.redact(refusal.into())),
                 // The log decides: this may be the retry of a write that has taken effect.

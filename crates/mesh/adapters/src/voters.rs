@@ -29,7 +29,7 @@ impl autopilot::Roster for Roster {
         let Node { gossip, follow, retirements, .. } = &self.node;
         let now = follow.host.now();
         let state = follow.replica.state();
-        let peers = self.node.neighbours.peers();
+        let peers = follow::without_halted(self.node.neighbours.peers(), &state);
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         seen.retain(|instance, _| peers.iter().any(|peer| peer.instance == *instance));
         let heard = gossip.heard();

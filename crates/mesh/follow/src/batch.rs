@@ -125,7 +125,11 @@ fn admit(node: &Follow, commands: Vec<Decoded>) -> Vec<Admitted> {
                         AddedPurge::Flush(purge) => (CommandId::of_change(node.host.dice()), purge),
                         // It is listed and audited like an operator's.
                         AddedPurge::Outdated(purge) => {
-                            let purge = for_all_members(&node.members.peers(), purge);
+                            let purge = for_all_members(
+                                &node.members.peers(),
+                                &node.replica.state(),
+                                purge,
+                            );
                             (CommandId(node.host.dice()), purge)
                         }
                     };

@@ -89,7 +89,8 @@ fn candidates(node: &Follow) -> Vec<NodeName> {
     if node.replica.is_halted() {
         return Vec::new();
     }
-    parents::choose(&node.name, node.group.role(), &node.members.peers(), node.seeds())
+    let peers = crate::last_release::without_halted(node.members.peers(), &node.replica.state());
+    parents::choose(&node.name, node.group.role(), &peers, node.seeds())
 }
 
 async fn follow_one(node: &Follow, parent: &NodeName, has_parent: &AtomicBool) -> Parted {

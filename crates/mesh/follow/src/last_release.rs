@@ -5,7 +5,7 @@ use std::time::Duration;
 use control::{Command, State};
 use model::protocol::{self, NEWEST, OLDEST};
 use model::resource::Kind;
-use model::{Invalidation, Moment};
+use model::{Effect, Invalidation, Moment};
 
 use crate::Follow;
 use crate::error::SubmitError;
@@ -40,14 +40,27 @@ pub(crate) async fn check(
     Ok(())
 }
 
-fn has_new_key(state: &State) -> bool {
+/// Whether `state` has a key that the last release cannot read, so that no node can go back to it.
+pub fn has_new_key(state: &State) -> bool {
     let kinds = [Kind::Distribution, Kind::CachePolicy].into_iter();
     kinds.flat_map(|kind| state.documents(kind)).any(|it| protocol::new_key(it).is_some())
 }
 
-/// The `purge` that goes with a change of settings, so that all `members` apply it.
-pub fn for_all_members(members: &[Peer], purge: Invalidation) -> Invalidation {
-    if behind(members).is_some() { purge.without_behaviors() } else { purge }
+/// The `purge` that goes with a change of settings, so that all `members` apply it. A hard one
+/// must also hold at a node that goes back to the last release.
+pub fn for_all_members(members: &[Peer], state: &State, purge: Invalidation) -> Invalidation {
+    let may_go_back = || purge.effect == Effect::Hard && !has_new_key(state);
+    if behind(members).is_some() || may_go_back() { purge.without_behaviors() } else { purge }
+}
+
+/// `peers` without life in those of the last release that have stopped at a new key of `state`. They
+/// pass no entry on, and must not vote.
+pub fn without_halted(mut peers: Vec<Peer>, state: &State) -> Vec<Peer> {
+    let is_old = |peer: &Peer| peer.protocol.is_some_and(|it| !protocol::has::<8>(it));
+    if peers.iter().any(is_old) && has_new_key(state) {
+        peers.iter_mut().for_each(|peer| peer.alive &= !is_old(peer));
+    }
+    peers
 }
 
 /// A member that is not known to speak this release's protocol. One that is down counts too.

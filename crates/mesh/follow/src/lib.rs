@@ -70,7 +70,7 @@ pub use error::SubmitError;
 pub use flushes::Flushes;
 pub use gather::{Noted, Queued, Ticket, change};
 pub use join::{Rejection, Speaker, vet};
-pub use last_release::for_all_members;
+pub use last_release::{for_all_members, has_new_key, without_halted};
 pub use orders::{AcmeClient, change_orders, order_certificates};
 pub use ports::{
     Cache, Channel, Disconnected, Group, Host, Members, Peer, Peers, ProposeError, Role, Shelf,
