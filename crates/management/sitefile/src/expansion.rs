@@ -32,6 +32,8 @@ pub struct Expansion {
     /// For each behavior in the file, the guards that it names, if only to lift them.
     named_guards: Vec<Vec<Guard>>,
     pub(crate) origins: Vec<WrittenOrigin>,
+    /// Whether it writes `serve_stale_on_error = true`, which the last release cannot store.
+    pub(crate) names_new_default: bool,
 }
 
 /// What the file has said about an origin.
@@ -72,6 +74,11 @@ impl Expansion {
             return Ok(expansion);
         }
         let default = layers::table_mut(site, DEFAULT).cloned().unwrap_or_default();
+        let serves_stale = |it: &DeTable<'_>| {
+            it.get("serve_stale_on_error").is_some_and(|it| it.get_ref().as_bool() == Some(true))
+        };
+        expansion.names_new_default =
+            serves_stale(&default) || tables(site, BEHAVIORS).any(|(_, it)| serves_stale(it));
         let layers = Layers { base, default, has_preset, definitions };
         let special = Vec::from_iter(tables(&mut preset, BEHAVIORS).map(|(_, it)| mem::take(it)));
         preset.remove(BEHAVIORS);

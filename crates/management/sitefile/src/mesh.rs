@@ -48,7 +48,8 @@ impl Mesh {
             nodes: nodes.len(),
             own_machine,
             is_one_machine: only.is_some(),
-            has_last_release: !nodes.iter().map(newest).all(protocol::has::<8>),
+            has_last_release: !status.has_new_keys
+                && !nodes.iter().map(newest).all(protocol::has::<8>),
             lacks_authority: false,
         }
     }
@@ -104,7 +105,10 @@ impl Expansion {
             }
         }
         if self.form.is_site {
-            mesh.postpone_new_defaults(site, stored);
+            // A value that the file has written is refused instead.
+            if !self.names_new_default {
+                mesh.postpone_new_defaults(site, stored);
+            }
             // A file can say HTTP/2 only by its name.
             if site.http_version == Some(Default::default())
                 && stored.is_some_and(|it| it.http_version.is_none())
@@ -154,6 +158,11 @@ mod tests {
         for has_last_release in [false, true] {
             let site = settled("app", None, &Mesh { has_last_release, ..Mesh::default() }).unwrap();
             assert_eq!(protocol::new_key(&site.into()).is_none(), has_last_release);
+            let written =
+                "app'\ndefault_cache_behavior.serve_stale_on_error = true\ndomains = 'a.example";
+            let site =
+                settled(written, None, &Mesh { has_last_release, ..Mesh::default() }).unwrap();
+            assert!(site.default_cache_behavior.serve_stale_on_error);
         }
     }
 }

@@ -43,6 +43,7 @@ impl Session {
         // `None` if any of the nodes does not report its protocol, since `None` is the minimum.
         let protocol = alive.map(|node| node.protocol).min().flatten();
         Status {
+            has_new_keys: follow::has_new_key(&state),
             quorum_warning: risks
                 .into_iter()
                 .flatten()

@@ -40,6 +40,9 @@ pub struct Status {
     pub canary: Canary,
     /// The newest protocol that all live nodes speak; null while that of one is not known.
     pub protocol: Option<u16>,
+    /// Whether a key is stored that the last release cannot read, so that no node can return to it.
+    #[serde(default)]
+    pub has_new_keys: bool,
     /// How long resolvers may keep the addresses of edges, in seconds; null if no node answers DNS
     /// queries.
     #[serde(default)]

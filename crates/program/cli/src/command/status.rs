@@ -303,6 +303,7 @@ mod tests {
             head_index: 12,
         };
         Status {
+            has_new_keys: false,
             mesh: Some("prod".into()),
             node: nodes[0].name.clone(),
             ready: true,
