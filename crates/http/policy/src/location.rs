@@ -49,7 +49,9 @@ impl Hop<'_> {
     /// What replaces the scheme and authority of a URL; `None` if it leads elsewhere.
     fn start(self, scheme: &str, authority: &str) -> Option<String> {
         let is_https = scheme.eq_ignore_ascii_case("https");
-        let named = Authority::parse(authority).ok()?;
+        // An app's own scheme, such as `capacitor://localhost`, leads to the viewer's device.
+        let is_http = is_https || scheme.eq_ignore_ascii_case("http");
+        let named = Authority::parse(authority).ok().filter(|_| is_http)?;
         let default_port = if is_https { 443 } else { 80 };
         let port = named.port.unwrap_or(default_port);
         if named.host == self.requested.host && port == self.requested.port.unwrap_or(default_port)
@@ -60,10 +62,15 @@ impl Hop<'_> {
         let own_port = if self.tls { self.origin.https_port } else { self.origin.http_port };
         let is_own_name = match self.origin.tunnel().or(self.origin.local()) {
             Some(_) => matches!(named.host.as_str(), "localhost" | "127.0.0.1"),
+            None if self.origin.is_loopback() => {
+                Origin::at(&format!("http://{authority}")).is_ok_and(|it| it.is_loopback())
+            }
             None => named.host.as_str().eq_ignore_ascii_case(&self.origin.domain_name),
         };
+        // Apps that sign in return to `http://localhost/`, which is not the origin on its own port.
+        let takes_sent_port = named.host == sent.host || !self.origin.is_loopback();
         let is_origin = (named.host == sent.host || is_own_name)
-            && (port == own_port || port == sent.port.unwrap_or(default_port));
+            && (port == own_port || takes_sent_port && port == sent.port.unwrap_or(default_port));
         // With another scheme, the origin wants other connections, which no viewer can give it.
         // On its own port, it has only repeated the viewer's scheme.
         (is_origin && (is_https == self.tls || named.port == Some(own_port))).then(String::new)
@@ -104,5 +111,18 @@ mod tests {
         let hop = Hop { origin: &origin, tls: false, requested: &requested };
         assert_eq!(hop.public("http://app:3000?a").as_deref(), Some("/?a"));
         assert_eq!(hop.public("?a"), None);
+    }
+
+    #[test]
+    fn loopback_is_the_origin_by_any_name_but_only_on_its_port() {
+        let origin = Origin::at("http://localhost:3000").unwrap();
+        let requested = Authority::parse("shop.example").unwrap();
+        let hop = Hop { origin: &origin, tls: false, requested: &requested };
+        for own in ["localhost", "127.0.0.1", "0.0.0.0", "[::1]"] {
+            assert_eq!(hop.public(&format!("http://{own}:3000/a")).as_deref(), Some("/a"), "{own}");
+        }
+        for app in ["http://localhost/a", "capacitor://localhost/a", "myapp://localhost:3000/a"] {
+            assert_eq!(hop.public(app), None, "{app}");
+        }
     }
 }
