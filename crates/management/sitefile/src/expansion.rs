@@ -19,6 +19,7 @@ use crate::short_forms::Form;
 
 const DEFAULT: &str = "default_cache_behavior";
 const BEHAVIORS: &str = "cache_behaviors";
+const TTL: &str = "cache_policy.default_ttl_seconds";
 /// What each behavior of a `[[site]]` has unless it says otherwise.
 const SITE_BEHAVIOR: &str = "compress = true\nserve_stale_on_error = true";
 const HTTPS_BEHAVIOR: &str = "viewer_protocol_policy = 'redirect-to-https'";
@@ -82,7 +83,7 @@ impl Expansion {
         let layers = Layers { base, default, has_preset, definitions };
         let special = Vec::from_iter(tables(&mut preset, BEHAVIORS).map(|(_, it)| mem::take(it)));
         preset.remove(BEHAVIORS);
-        keep_own_ttls(site, &mut preset);
+        keep_own_ttls(site, &mut preset)?;
         expansion.behaviors(site, &layers, special, &span)?;
         let under = DeValue::Table(layers.under_default());
         preset.insert(key(DEFAULT, &span), Spanned::new(span, under));
@@ -273,7 +274,7 @@ fn pattern<'a>(table: &'a DeTable<'_>) -> Option<&'a str> {
 
 /// A lifetime of the preset holds in every behavior, except in one that gives those very paths its
 /// own.
-fn keep_own_ttls<'i>(site: &mut DeTable<'i>, preset: &mut DeTable<'i>) {
+fn keep_own_ttls<'i>(site: &mut DeTable<'i>, preset: &mut DeTable<'i>) -> Result<(), Unusable> {
     let patterns = |table: &mut DeTable<'_>| -> Vec<String> {
         let rules =
             tables(table, "origin_responses").filter(|it| it.1.contains_key("default_ttl_seconds"));
@@ -283,17 +284,36 @@ fn keep_own_ttls<'i>(site: &mut DeTable<'i>, preset: &mut DeTable<'i>) {
     let of_site = patterns(site);
     let Some(DeValue::Array(rules)) = preset.get_mut("origin_responses").map(Spanned::get_mut)
     else {
-        return;
+        return Ok(());
     };
-    let own = tables(site, BEHAVIORS).filter_map(|(_, behavior)| {
-        let narrow = pattern(behavior).filter(|own| of_site.iter().all(|it| it != own))?;
-        of_preset.iter().find(|wide| lint::covers(wide, narrow))?;
-        let ttl = get(behavior, "cache_policy.default_ttl_seconds")?;
+    let behaviors = Vec::from_iter(tables(site, BEHAVIORS).map(|(_, behavior)| &*behavior));
+    let is_narrow = |behavior: &DeTable<'_>| {
+        pattern(behavior).is_some_and(|own| of_preset.iter().any(|wide| lint::covers(wide, own)))
+    };
+    let is_moved = |behavior: &DeTable<'_>| {
+        is_narrow(behavior) && of_site.iter().all(|it| Some(it.as_str()) != pattern(behavior))
+    };
+    let ttl_of = |behavior| pattern(behavior).zip(inheritance::integer(behavior, TTL));
+    for (at, behavior) in behaviors.iter().enumerate().filter(|it| is_moved(it.1)) {
+        let Some((own, ttl)) = ttl_of(behavior) else { continue };
+        let mut earlier =
+            behaviors[..at].iter().filter(|it| !is_narrow(it)).filter_map(|it| ttl_of(it));
+        if let Some((wide, _)) = earlier.find(|it| it.1 < ttl && lint::overlap(it.0, own)) {
+            let problem = format!(
+                "with this preset, the TTL for {own} would also hold below the earlier {wide}, which \
+                 has a shorter one: list it first, or write its TTL in `cache`"
+            );
+            return Err(Unusable { key: format!("{BEHAVIORS}[{at}].{TTL}"), problem });
+        }
+    }
+    let own = behaviors.iter().filter(|it| is_moved(it)).filter_map(|behavior| {
+        let ttl = get(behavior, TTL)?;
         let rule = [("path_pattern", behavior.get("path_pattern")?), ("default_ttl_seconds", ttl)];
         let rule = rule.map(|(name, value)| (key(name, &ttl.span()), value.clone()));
         Some(Spanned::new(ttl.span(), DeValue::Table(rule.into_iter().collect())))
     });
     *rules = own.chain(rules.iter().cloned()).collect();
+    Ok(())
 }
 
 /// Reads what the result will not show, and removes `via=*`, which is stored as no `via`.

@@ -213,7 +213,7 @@ fn target<'a>(behavior: &'a DeTable<'_>) -> &'a str {
     behavior.get("target_origin_id").and_then(|it| it.get_ref().as_str()).unwrap_or(ORIGIN_ID)
 }
 
-fn integer(table: &DeTable<'_>, path: &str) -> Option<u64> {
+pub(crate) fn integer(table: &DeTable<'_>, path: &str) -> Option<u64> {
     let number = get(table, path)?.get_ref().as_integer()?;
     u64::from_str_radix(number.as_str(), number.radix()).ok()
 }

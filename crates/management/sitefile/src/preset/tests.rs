@@ -173,3 +173,19 @@ fn cookies_of_consent_banners_are_ignored_besides_the_usual_ones() {
     );
     assert!(!is_ignored("wordpress_logged_in_1"));
 }
+
+#[test]
+fn later_behavior_gives_no_longer_ttl_to_the_playlists_of_an_earlier_one() {
+    let behavior = |pattern, seconds| {
+        format!(
+            "[[site.cache_behaviors]]\npath_pattern = '{pattern}'\n\
+             cache_policy.default_ttl_seconds = {seconds}\n"
+        )
+    };
+    for (seconds, is_refused) in [(1, true), (3600, false)] {
+        let behaviors = behavior("/live/*", seconds) + &behavior("*.m3u8", 3600);
+        let text = format!("[[site]]\nname = 'a'\norigin = 'app'\npreset = 'video'\n{behaviors}");
+        let mistake = crate::Site::parse_unchecked(&text).err().map(|it| format!("{it:?}"));
+        assert_eq!(mistake.is_some_and(|it| it.contains("earlier live/*")), is_refused, "{text}");
+    }
+}
