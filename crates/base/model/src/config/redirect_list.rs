@@ -18,8 +18,9 @@ use crate::name::Invalid;
 use crate::rule::{REDIRECT_STATUSES, Target, permanent, yes};
 use crate::url::{Host, Path, Url};
 
-pub use index::{Found, Redirects};
+pub use index::{Found, Match, Redirects};
 use pattern::Pattern;
+pub use pattern::leading_name;
 pub use query::is_campaign_parameter;
 
 /// Redirects that a rule refers to by name.

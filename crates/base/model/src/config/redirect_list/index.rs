@@ -15,9 +15,23 @@ use siphasher::sip::SipHasher13;
 use super::pattern::{self, Pattern, bare, spelled};
 use super::{ListedRedirect, Source, query};
 use crate::limits::rules::REDIRECT_WILDCARDS_PER_DIRECTORY_MAX;
+use crate::name::Invalid;
 use crate::rule::{Target, with_query};
 use crate::url::{self, Host, Path};
 use crate::wildcard::Wildcard;
+
+/// Bytes of a segment's start by which patterns are indexed.
+const START_BYTES_MAX: usize = 100;
+/// Patterns of a file that the index cannot tell apart. A request is compared with each.
+const FILE_LEAVES_MAX: usize = 20_000;
+
+/// Where the rows of a list come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ListKind {
+    /// The log. Which lists are crowded is a verdict of the state machine, and so cannot change.
+    Stored,
+    File,
+}
 
 /// The rows of a list, sorted by their sources.
 #[derive(Clone, Default, Deserialize)]
@@ -40,6 +54,17 @@ pub struct Found<'a> {
     pub location: Option<String>,
 }
 
+/// One of all rows that match a request.
+#[derive(Debug)]
+pub struct Match<'a> {
+    /// The row's place in the list.
+    pub index: usize,
+    /// Where it leads, if it has a target.
+    pub location: Option<String>,
+    /// The names and values of the placeholders in its path. That of a `*` is `splat`.
+    pub values: Vec<(&'a str, String)>,
+}
+
 #[derive(Clone, Default)]
 struct Node {
     literals: BTreeMap<String, Node>,
@@ -48,6 +73,9 @@ struct Node {
     ends: Vec<Leaf>,
     /// Those with a `*` in the next segment.
     tails: Vec<Leaf>,
+    /// Only in the list of a file: `placeholder` and `tails` of the patterns whose next segment
+    /// begins with this text.
+    by_start: BTreeMap<String, Node>,
 }
 
 #[derive(Clone)]
@@ -83,9 +111,7 @@ impl Redirects {
         let path = &*spelled(target.without_query());
         let search = Search { rows: &self.rows, host, path, query: target.query() };
         let exact = |query| {
-            let hash = hash(path, query);
-            let rows = self.exact.range((hash, 0)..).take_while(|(own, _)| *own == hash);
-            let found = rows.filter_map(|(_, row)| search.exact(&self.rows[*row as usize]));
+            let found = self.exact_rows(path, query).filter_map(|it| search.exact(&self.rows[it]));
             found.max_by_key(|(rank, _)| *rank).map(|(_, found)| found)
         };
         let with_query = search.query.and_then(|query| exact(Some(query)));
@@ -94,40 +120,101 @@ impl Redirects {
             .or_else(|| search.below(&self.patterns, path, &mut Vec::new()))
     }
 
+    /// All rows for a request, in no order.
+    pub fn find_all(&self, host: &Host, target: &Path) -> Vec<Match<'_>> {
+        let path = &*spelled(target.without_query());
+        let search = Search { rows: &self.rows, host, path, query: target.query() };
+        let with_query = search.query.into_iter().flat_map(|it| self.exact_rows(path, Some(it)));
+        let exact = with_query.chain(self.exact_rows(path, None)).filter_map(|index| {
+            let (_, Found { location, .. }) = search.exact(&self.rows[index])?;
+            Some(Match { index, location, values: Vec::new() })
+        });
+        let mut all = Vec::from_iter(exact);
+        search.all_below(&self.patterns, path, &mut Vec::new(), &mut all);
+        all
+    }
+
     /// Adds rows that are sorted after its own.
     pub fn extend(&mut self, more: impl IntoIterator<Item = ListedRedirect>) {
         for row in more {
-            let path = &row.from.path;
-            match Pattern::of(path) {
-                Some(pattern) => self.add_pattern(pattern, row.to.as_ref()),
-                None => {
-                    let hash = hash(&spelled(path.without_query()), path.query());
-                    self.exact.insert((hash, self.rows.len() as u32));
-                }
-            }
-            self.rows.push(row);
+            let pattern = Pattern::of(&row.from.path);
+            self.add(row, pattern, ListKind::Stored);
         }
     }
 
-    pub(super) fn crowded_source(&self) -> Option<&Source> {
+    /// Adds a row to a list that keeps the order of its file, and is not stored. A `:name` within a
+    /// segment is a placeholder too if `is_placeholder` accepts the text before it and the name.
+    /// Returns a placeholder of the target that gets no value.
+    pub fn push(
+        &mut self,
+        row: ListedRedirect,
+        is_placeholder: &mut dyn FnMut(&str, &str) -> bool,
+    ) -> Result<Option<String>, Invalid> {
+        let pattern = Pattern::parse(&row.from.path, is_placeholder)
+            .map_err(|expected| Invalid::new("source", row.from.path.as_str(), expected))?;
+        let names = pattern.as_ref().map_or(&[][..], |it| &it.names);
+        let unknown = row.to.as_ref().and_then(|to| pattern::numbered(to, names).1);
+        self.add(row, pattern, ListKind::File);
+        Ok(unknown)
+    }
+
+    /// A source that was left out, since too many have a wildcard in its directory.
+    pub fn crowded_source(&self) -> Option<&Source> {
         self.crowded.map(|row| &self.rows[row].from)
     }
 
-    fn add_pattern(&mut self, pattern: Pattern, target: Option<&Target>) {
+    /// The rows whose exact sources have the same hash.
+    fn exact_rows(&self, path: &str, query: Option<&str>) -> impl Iterator<Item = usize> {
+        let hash = hash(path, query);
+        let rows = self.exact.range((hash, 0)..).take_while(move |(own, _)| *own == hash);
+        rows.map(|(_, row)| *row as usize)
+    }
+
+    fn add(&mut self, row: ListedRedirect, pattern: Option<Pattern>, kind: ListKind) {
+        let path = &row.from.path;
+        match pattern {
+            Some(pattern) => self.add_pattern(pattern, row.to.as_ref(), kind),
+            None => {
+                let hash = hash(&spelled(path.without_query()), path.query());
+                self.exact.insert((hash, self.rows.len() as u32));
+            }
+        }
+        self.rows.push(row);
+    }
+
+    fn add_pattern(&mut self, pattern: Pattern, target: Option<&Target>, kind: ListKind) {
         let mut node = &mut self.patterns;
+        let mut starts = pattern.starts().map(|it| it.filter(|_| kind == ListKind::File));
         for segment in &pattern.segments {
             node = match segment {
                 Some(literal) => node.literals.entry(literal.clone()).or_default(),
-                None => node.placeholder.get_or_insert_default(),
+                None => {
+                    node.with_start(starts.next().flatten()).placeholder.get_or_insert_default()
+                }
             };
         }
+        let node = node.with_start(starts.next().flatten());
+        drop(starts);
         let row = self.rows.len();
         let leaves = if pattern.tail.is_empty() { &mut node.ends } else { &mut node.tails };
-        if leaves.len() < REDIRECT_WILDCARDS_PER_DIRECTORY_MAX {
+        let leaves_max = match kind {
+            ListKind::Stored => REDIRECT_WILDCARDS_PER_DIRECTORY_MAX,
+            ListKind::File => FILE_LEAVES_MAX,
+        };
+        if leaves.len() < leaves_max {
             let target = target.map(|it| pattern::numbered(it, &pattern.names).0);
             leaves.push(Leaf { row, pattern, target });
         } else {
             self.crowded = Some(row);
+        }
+    }
+}
+
+impl Node {
+    fn with_start(&mut self, start: Option<&str>) -> &mut Node {
+        match start.and_then(|it| it.get(..it.len().min(START_BYTES_MAX))) {
+            Some(start) => self.by_start.entry(start.to_owned()).or_default(),
+            None => self,
         }
     }
 }
@@ -156,17 +243,58 @@ impl<'a, 'b> Search<'a, 'b> {
         found.or_else(|| self.best(&node.tails, after, captures))
     }
 
+    /// The same for all rows, which are added to `all`.
+    fn all_below(
+        &self,
+        node: &'a Node,
+        rest: &'b str,
+        segments: &mut Vec<&'b str>,
+        all: &mut Vec<Match<'a>>,
+    ) {
+        let after = rest.get(1..).unwrap_or_default();
+        let (segment, deeper) = after.split_at(after.find('/').unwrap_or(after.len()));
+        let ends = if after.is_empty() { &node.ends[..] } else { &[] };
+        all.extend(ends.iter().chain(&node.tails).filter_map(|leaf| {
+            let (_, Found { location, .. }, captures) = self.leaf(leaf, after, segments)?;
+            let names = leaf.pattern.names.iter().map(String::as_str);
+            let values = names.zip(captures.into_iter().map(str::to_owned)).collect();
+            Some(Match { index: leaf.row, location, values })
+        }));
+        if let Some(next) = node.literals.get(segment).filter(|_| !after.is_empty()) {
+            self.all_below(next, deeper, segments, all);
+        }
+        if let Some(next) = node.placeholder.as_ref().filter(|_| !segment.is_empty()) {
+            segments.push(segment);
+            self.all_below(next, deeper, segments, all);
+            segments.pop();
+        }
+        let longest = if node.by_start.is_empty() { 0 } else { segment.len().min(START_BYTES_MAX) };
+        for next in (1..=longest).filter_map(|bytes| node.by_start.get(segment.get(..bytes)?)) {
+            self.all_below(next, rest, segments, all);
+        }
+    }
+
     fn best(&self, leaves: &[Leaf], rest: &'b str, captures: &[&'b str]) -> Option<Found<'a>> {
-        let found = leaves.iter().filter_map(|Leaf { row, pattern, target }| {
-            let stars = pattern.stars(rest)?;
-            let captures = [&[self.path], captures, &stars].concat();
-            let (mut rank, found) =
-                self.judge(&self.rows[*row], target.as_ref(), Some(&captures))?;
+        let found = leaves.iter().filter_map(|leaf @ Leaf { row, pattern, .. }| {
+            let (mut rank, found, _) = self.leaf(leaf, rest, captures)?;
             rank.bytes_before_star = pattern.tail.first().map_or(0, String::len);
             rank.bytes_beside_stars = pattern.tail.iter().map(String::len).sum();
             Some(((rank, Reverse(*row)), found))
         });
         found.max_by_key(|(rank, _)| *rank).map(|(_, found)| found)
+    }
+
+    /// With the captures of the path.
+    fn leaf(
+        &self,
+        Leaf { row, pattern, target }: &Leaf,
+        rest: &'b str,
+        segments: &[&'b str],
+    ) -> Option<(Rank, Found<'a>, Vec<&'b str>)> {
+        let captures = pattern.captures(segments, rest)?;
+        let numbered = [&[self.path], &captures[..]].concat();
+        let (rank, found) = self.judge(&self.rows[*row], target.as_ref(), Some(&numbered))?;
+        Some((rank, found, captures))
     }
 
     /// Compares host and query with a row whose path matches, with `captures` if it is a pattern.
@@ -196,7 +324,10 @@ impl<'a, 'b> Search<'a, 'b> {
             && !path.as_str().contains('*')
             && target.is_some_and(Target::is_path)
             && location.as_deref().is_some_and(is_here);
-        let location = location.map(|it| with_query(it, row.keep_query.then_some(&query)));
+        let location = location.map(|it| {
+            let query = row.keep_query.then(|| query::beyond(&it, query));
+            with_query(it, query.as_deref())
+        });
         let rank = Rank {
             query_bytes: path.query().map_or(0, str::len),
             has_exact_host: host.is_some_and(|it| !it.contains('*')),

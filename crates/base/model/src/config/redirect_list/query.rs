@@ -54,6 +54,14 @@ pub(super) fn essential(query: Option<&str>) -> Vec<Parameter<'_>> {
     all
 }
 
+/// `query` without the parameters that `location` has already.
+pub(super) fn beyond(location: &str, query: String) -> String {
+    let url = location.split('#').next().unwrap_or_default();
+    let Some((_, own)) = url.split_once('?') else { return query };
+    let is_new = |sent: &Parameter<'_>| parameters(Some(own)).all(|it| it.name != sent.name);
+    Vec::from_iter(parameters(Some(&query)).filter(is_new).map(|it| it.sent)).join("&")
+}
+
 /// Matches `query` with that of a source. Returns the values for its placeholders, and the
 /// parameters of campaigns that are left.
 pub(super) fn matched(source: &str, query: Option<&str>) -> Option<(Vec<String>, String)> {

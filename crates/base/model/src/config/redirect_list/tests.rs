@@ -79,6 +79,20 @@ fn most_specific_pattern_wins() {
 }
 
 #[test]
+fn parameter_of_the_target_is_not_repeated() {
+    let cases = [
+        ("/sale?campaign=other&page=2", "/shop?campaign=winter&page=2#top"),
+        ("/sale?%63ampaign", "/shop?campaign=winter#top"),
+    ];
+    check(&["/sale /shop?campaign=winter#top"], &cases);
+}
+
+#[test]
+fn colon_within_a_segment_of_a_stored_list_is_text() {
+    check(&["/wiki/File:Logo /a"], &[("/wiki/File:Logo", "/a"), ("/wiki/Files", "")]);
+}
+
+#[test]
 fn placeholder_without_a_value_is_found() {
     let rows =
         list(&["/a /:splat", "/b/:id /:other", "/c/* /$2", "/d/* https://b.example:8443/File:X/*"]);
