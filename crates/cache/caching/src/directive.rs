@@ -89,7 +89,7 @@ impl CacheControl {
     }
 
     /// Reads all `Cache-Control` fields of a response.
-    fn plain(response: &HeaderMap) -> CacheControl {
+    pub fn plain(response: &HeaderMap) -> CacheControl {
         let mut control = CacheControl::default();
         each_directive(response, |name, argument| match name {
             b"no-store" => control.no_store = true,

@@ -7,10 +7,11 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::CachePolicy;
+use model::fields::stored::OWN_CACHE_CONTROL;
 
 use crate::directive::CacheControl;
 use crate::directive::targeted::CDN_CACHE_CONTROL;
-use crate::field;
+use crate::{field, unfinished};
 
 /// Headers with a checksum of the content, which are wrong once that is changed.
 pub static DIGEST_FIELDS: [HeaderName; 5] = [
@@ -33,6 +34,7 @@ static OF_A_TEMPLATE: [HeaderName; 6] = [
 /// Gives a response a lifetime of `seconds` from now; with 0, it must be revalidated. `private` and
 /// `no-transform` stay.
 pub fn set_browser_ttl(headers: &mut HeaderMap, seconds: u32) {
+    let is_unfinished = unfinished::is_marked(headers);
     let lifetime = match seconds {
         0 => "no-cache".to_owned(),
         seconds => format!("max-age={seconds}"),
@@ -42,24 +44,28 @@ pub fn set_browser_ttl(headers: &mut HeaderMap, seconds: u32) {
     headers.insert(CACHE_CONTROL, HeaderValue::try_from(value).expect("directives are printable"));
     // Browsers subtract `Age` from the lifetime.
     [AGE, EXPIRES, PRAGMA].iter().for_each(|name| drop(headers.remove(name)));
+    if is_unfinished {
+        unfinished::mark(headers);
+    }
 }
 
 /// Whether a response forbids caches or browsers to use it for longer than it says.
 pub fn demands_revalidation(headers: &HeaderMap, policy: &CachePolicy) -> bool {
-    let controls = [&policy.cache_control_targets[..], &[]].map(|it| CacheControl::of(headers, it));
-    controls
+    [CacheControl::of(headers, &policy.cache_control_targets), CacheControl::plain(headers)]
         .iter()
         .any(|it| it.no_cache || it.no_store || it.must_revalidate || it.proxy_revalidate)
 }
 
 /// Lets caches and browsers use a response for at least `lifetime`, unless it asks to be revalidated.
 pub fn set_least_lifetime(headers: &mut HeaderMap, policy: &CachePolicy, lifetime: Duration) {
-    if demands_revalidation(headers, policy) {
+    if demands_revalidation(headers, policy) || unfinished::is_marked(headers) {
         return;
     }
-    let control = CacheControl::of(headers, &[]);
+    let control = CacheControl::plain(headers);
     let targets = policy.cache_control_targets.iter().map(|name| name.as_header());
-    targets.chain([&EXPIRES, &PRAGMA]).for_each(|name| drop(headers.remove(name)));
+    targets
+        .chain([&OWN_CACHE_CONTROL, &EXPIRES, &PRAGMA])
+        .for_each(|name| drop(headers.remove(name)));
     let seconds = control.max_age.map_or(lifetime, |it| lifetime.max(it.duration())).as_secs();
     replace_directive(headers, "max-age", seconds);
     if control.s_maxage.is_some() {
@@ -69,7 +75,10 @@ pub fn set_least_lifetime(headers: &mut HeaderMap, policy: &CachePolicy, lifetim
 
 /// States the `lifetime` for shared caches only.
 pub fn set_shared_lifetime(headers: &mut HeaderMap, lifetime: Duration) {
-    replace_directive(headers, "s-maxage", lifetime.as_secs());
+    if !unfinished::is_marked(headers) {
+        headers.remove(&OWN_CACHE_CONTROL);
+        replace_directive(headers, "s-maxage", lifetime.as_secs());
+    }
 }
 
 fn replace_directive(headers: &mut HeaderMap, name: &str, seconds: u64) {
@@ -88,7 +97,7 @@ fn replace_directive(headers: &mut HeaderMap, name: &str, seconds: u64) {
 /// Turns the headers of an ESI template into those of its page. They are sent before it is known
 /// whether a fragment is private, and no validator covers the fragments.
 pub fn set_assembled(headers: &mut HeaderMap, policy: &CachePolicy) {
-    let value = match (CacheControl::of(headers, &[]).no_store, has(headers, "no-transform")) {
+    let value = match (CacheControl::plain(headers).no_store, has(headers, "no-transform")) {
         (false, false) => "private, no-cache",
         (false, true) => "private, no-cache, no-transform",
         (true, false) => "private, no-store",

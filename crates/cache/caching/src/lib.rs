@@ -29,6 +29,7 @@ mod downstream;
 pub mod status;
 pub mod hop;
 pub mod kept;
+pub mod unfinished;
 pub mod redirect;
 
 mod etag;

@@ -17,7 +17,7 @@ use crate::freshness::{self, Rules};
 use crate::revalidate::Validators;
 use crate::unstorable::Unstorable;
 use crate::variant::{Vary, selectors, vary};
-use crate::{endless, invalidate, tags};
+use crate::{endless, invalidate, tags, unfinished};
 
 /// How long `serve_stale_on_error` lets a copy outlast its lifetime: a night without an operator.
 const STALE_ON_ERROR: Duration = Duration::from_secs(86_400);
@@ -267,6 +267,10 @@ fn judge(
     let mut terms = Terms::new(&control, lifetime, policy);
     if terms.no_cache && policy.min_ttl_overrides_no_cache && status < StatusCode::BAD_REQUEST {
         terms = Terms { lifetime: policy.min_ttl(), no_cache: false, ..terms };
+    }
+    if unfinished::is_marked(response) {
+        terms.lifetime = terms.lifetime.min(unfinished::LIFETIME);
+        terms.stale_while_revalidate = None;
     }
     // A stale 404 would hide the failure. Since the copy has a lifetime, it is storable anyway.
     let is_lasting = !lifetime.is_zero() && status < StatusCode::BAD_REQUEST;

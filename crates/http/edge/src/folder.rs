@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use caching::unfinished;
 use http::header::{
     CACHE_CONTROL, ETAG, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE,
     LAST_MODIFIED, LOCATION, RANGE,
@@ -87,9 +88,13 @@ pub(crate) async fn load(
         headers.extend(own.map(|it| (CACHE_CONTROL, it)));
     }
     if response.status.is_success() || response.status == StatusCode::NOT_MODIFIED || !is_page {
+        let is_unfinished = unfinished::is_marked(headers);
         target.headers.keys().for_each(|name| drop(headers.remove(name)));
         for (name, value) in target.headers.iter().filter(|(_, value)| !value.is_empty()) {
             headers.append(name, value.clone());
+        }
+        if is_unfinished {
+            unfinished::mark(headers);
         }
     }
     Ok(response)

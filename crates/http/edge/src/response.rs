@@ -27,6 +27,7 @@ fn list(steps: &mut impl Steps) {
     steps.pure("redirect", actions::redirect);
     steps.io("error-page", |request, _| request.page.is_some(), actions::error_page);
     steps.io("esi", actions::is_template, actions::esi);
+    steps.pure("folder-file", actions::folder_file);
     steps.needs_map(|behavior| !behavior.response_headers_policy.has_only_security_headers());
     steps.pure("headers", actions::headers);
     steps.needs_map(|behavior| behavior.functions.is_some());
@@ -35,6 +36,7 @@ fn list(steps: &mut impl Steps) {
     steps.pure("request-id", actions::request_id);
     steps.pure("rule", actions::rules);
     steps.pure("image", actions::image);
+    steps.pure("unfinished", actions::unfinished);
     steps.pure("cloudfront", actions::cloudfront);
     steps.pure("logs", actions::logs);
 }

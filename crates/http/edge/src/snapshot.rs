@@ -40,6 +40,8 @@ pub(crate) struct Snapshot {
     pub(crate) is_authenticated: bool,
     /// Its final URL, if a folder may answer that.
     pub(crate) in_folder: Option<Box<Resolved>>,
+    /// Whether the folder has sent a file that may still be written.
+    pub(crate) is_unfinished: bool,
     /// Set if fragments, a guarded error page or a folder's target may need it.
     pub(crate) original: Option<Box<Original>>,
     /// Set if the behavior has a function for responses.
@@ -94,6 +96,7 @@ impl Snapshot {
             pool_cookie: None,
             is_authenticated: request.rule_effects.as_ref().is_some_and(|it| it.is_authenticated),
             in_folder: None,
+            is_unfinished: false,
             original: request.viewer.filter(|_| has_further_requests).map(copy),
             function: FunctionInput::of(edge, request, account),
         }

@@ -5,7 +5,8 @@ use std::time::Duration;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::fields::folder::{DEFAULT_CACHE_CONTROL, Target};
-use model::{CacheBehavior, Distribution, Origin, Path, VersionedFiles};
+use model::fields::stored::OWN_CACHE_CONTROL;
+use model::{CacheBehavior, Distribution, Origin, Path};
 
 use crate::behavior::matches;
 use crate::origin_response::Rules;
@@ -60,7 +61,10 @@ impl FolderRequest<'_> {
             }
             page = Some(target.path);
         }
-        if headers.get(CACHE_CONTROL).is_none_or(|it| it != DEFAULT_CACHE_CONTROL) {
+        let is_default = |name: &_| headers.get(name).is_some_and(|it| it == DEFAULT_CACHE_CONTROL);
+        let names = [CACHE_CONTROL, OWN_CACHE_CONTROL.clone()];
+        let names = Vec::from_iter(names.into_iter().filter(is_default));
+        if names.is_empty() {
             return;
         }
         let cache_control = match page {
@@ -75,7 +79,8 @@ impl FolderRequest<'_> {
             None => self.cache_control(status, headers),
         };
         if let Some(value) = cache_control.and_then(|it| HeaderValue::try_from(it).ok()) {
-            headers.insert(CACHE_CONTROL, value);
+            headers
+                .extend(names.into_iter().map(|name| (name, value.clone())).collect::<HeaderMap>());
         }
     }
 
@@ -86,14 +91,13 @@ impl FolderRequest<'_> {
         Some(Target { path: Path::parse(path).ok()?, ..target })
     }
 
-    /// The site's TTLs are for the caches that a purge reaches. Browsers keep only hashed files.
+    /// The site's TTLs are for the caches that a purge reaches. Browsers keep only versioned files.
     fn cache_control(&self, status: StatusCode, headers: &HeaderMap) -> Option<String> {
         let rules = Rules { all: &self.site.origin_responses, path: self.path };
         let of_rule = rules.default_ttl(status, headers);
         let is_file = status == StatusCode::OK;
-        let is_hashed = |files| is_versioned(files, self.path, headers, HASHED_TTL);
-        let is_hashed = is_file
-            && (is_hashed(&VersionedFiles::Hashed(true)) || is_hashed(&self.site.versioned_files));
+        let is_hashed =
+            is_file && is_versioned(&self.site.versioned_files, self.path, headers, HASHED_TTL);
         let policy = &self.behavior.cache_policy;
         // Browsers and proxies would keep it after its viewer has lost the right to it.
         let is_guarded = || {

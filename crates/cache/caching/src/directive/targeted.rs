@@ -8,6 +8,7 @@
 use http::HeaderMap;
 use http::header::HeaderName;
 use model::FieldName;
+use model::fields::stored::OWN_CACHE_CONTROL;
 use sfv::{BareItem, Dictionary, ListEntry, Parser};
 
 use crate::directive::{CacheControl, Seconds};
@@ -16,10 +17,12 @@ use crate::field;
 /// The field for all CDNs (RFC 9213 §3.1).
 pub static CDN_CACHE_CONTROL: HeaderName = HeaderName::from_static("cdn-cache-control");
 
-/// The directives of the first field in `targets` that is valid and not empty (§2.2).
+/// The directives of the first field in `targets` that is valid and not empty (§2.2). Shoal's
+/// internal one comes before them.
 pub(crate) fn control(response: &HeaderMap, targets: &[FieldName]) -> Option<CacheControl> {
-    targets.iter().find_map(|name| {
-        let value = field::joined(response, name.as_header())?;
+    let targets = targets.iter().map(FieldName::as_header);
+    [&OWN_CACHE_CONTROL].into_iter().chain(targets).find_map(|name| {
+        let value = field::joined(response, name)?;
         let members: Dictionary = Parser::new(&value).parse().ok()?;
         if members.is_empty() {
             return None;

@@ -4,7 +4,10 @@
 //! has taken. Every tier then judges it, with `CacheRequest::terms`. Only storing it, in `fill`,
 //! needs I/O, so a prediction runs the first two steps and leaves out the third.
 
-use http::{HeaderMap, Method, StatusCode};
+use caching::unfinished;
+use http::header::CACHE_CONTROL;
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
+use model::fields::folder::DEFAULT_CACHE_CONTROL;
 use model::fields::{REQUEST_ID, stored};
 use model::{Authority, Origin};
 use policy::folder::FolderRequest;
@@ -43,18 +46,25 @@ impl<'a> Changes<'a> {
     pub fn apply(&self, world: &World, status: StatusCode, headers: &mut HeaderMap) {
         let Changes { origin, resolved, .. } = *self;
         let behavior = resolved.behavior();
+        let mut of_folder = None;
+        if !origin.has_address() {
+            let site = &resolved.distribution;
+            let path = &resolved.stored_url.path;
+            let is_file = FolderLifetimes::is_stated_in(headers);
+            FolderRequest { site, behavior, origin, path }.apply(status, headers);
+            of_folder = is_file.then(|| FolderLifetimes::of(headers));
+        }
         // Before the rules, to which one of these marks the response of a redirect's target.
         stored::remove_internal(headers);
         if let Some((requested, tls)) = &self.hop {
             Hop { origin, tls: *tls, requested }.rewrite(headers);
         }
-        if !origin.has_address() {
-            let site = &resolved.distribution;
-            let path = &resolved.stored_url.path;
-            FolderRequest { site, behavior, origin, path }.apply(status, headers);
-        }
         match (status, self.behalf) {
             _ if !self.is_read => {}
+            // A folder's 304 has all headers of its file, and may end the mark of an unfinished one.
+            (StatusCode::NOT_MODIFIED, _) if of_folder.is_some() => {
+                resolved.origin_rules().apply(StatusCode::OK, headers);
+            }
             (StatusCode::NOT_MODIFIED, Behalf::Everybody) => {
                 resolved.origin_rules().apply_to_update(headers);
             }
@@ -66,6 +76,9 @@ impl<'a> Changes<'a> {
             // A rule may have set one.
             stored::remove_internal(headers);
         }
+        if let Some(lifetimes) = of_folder {
+            lifetimes.restore(headers);
+        }
         // An echo of it would reach the viewers of other requests.
         headers.remove(&REQUEST_ID);
         if behavior.esi {
@@ -75,6 +88,44 @@ impl<'a> Changes<'a> {
         policy::withhold_cookies(behavior, headers);
         if self.is_read && !self.is_websocket {
             caching::ensure_date(headers, world.host.corrected_wall());
+        }
+    }
+}
+
+/// What a folder's response says about lifetimes, before the site's rules change it.
+struct FolderLifetimes {
+    for_shoal: Option<HeaderValue>,
+    for_others: Vec<(HeaderName, HeaderValue)>,
+    is_unfinished: bool,
+}
+
+impl FolderLifetimes {
+    /// Whether `response` is from a folder, and not from an application behind a socket or tunnel.
+    fn is_stated_in(response: &HeaderMap) -> bool {
+        response.get(CACHE_CONTROL).is_some_and(|it| it == DEFAULT_CACHE_CONTROL)
+            || response.contains_key(&stored::OWN_CACHE_CONTROL)
+            || unfinished::is_marked(response)
+    }
+
+    fn of(response: &HeaderMap) -> FolderLifetimes {
+        let for_others = response.iter().filter(|(name, _)| unfinished::states_lifetime(name));
+        FolderLifetimes {
+            for_shoal: response.get(&stored::OWN_CACHE_CONTROL).cloned(),
+            for_others: for_others.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            is_unfinished: unfinished::is_marked(response),
+        }
+    }
+
+    /// A lifetime that a rule has set holds for Shoal too, but not for an unfinished file.
+    fn restore(self, response: &mut HeaderMap) {
+        let now = FolderLifetimes::of(response).for_others;
+        let is_unchanged = now.len() == self.for_others.len()
+            && now.iter().all(|line| self.for_others.contains(line));
+        if let Some(value) = self.for_shoal.filter(|_| is_unchanged) {
+            response.insert(&stored::OWN_CACHE_CONTROL, value);
+        }
+        if self.is_unfinished {
+            unfinished::mark(response);
         }
     }
 }

@@ -134,7 +134,7 @@ fn look_up(
     let mut fields = request.shared().selecting();
     fields.extend(judgement.iter().flat_map(|it| caching::vary(&it.headers).into_fields()));
     let is_personal = head.is_some_and(|(_, headers)| {
-        let control = caching::CacheControl::of(headers, &[]);
+        let control = caching::CacheControl::plain(headers);
         control.private || control.no_store || headers.contains_key(SET_COOKIE)
     });
     Lookup {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use http::HeaderValue;
 use http::header::{LOCATION, VARY};
-use model::fields::{Common, REQUEST_ID};
+use model::fields::{Common, REQUEST_ID, stored};
 use model::rule::REDIRECT_STATUSES;
 use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
@@ -20,6 +20,7 @@ use crate::snapshot::Snapshot;
 use crate::{Edge, access_log, cloudfront, esi, rehearsal, rollout};
 
 const ALT_SVC: Common = Common::named("alt-svc");
+const CACHE_CONTROL: Common = Common::named("cache-control");
 
 /// Gives a redirect the parameters back that the cache ignores. On the pass path, the origin has
 /// got them and has decided.
@@ -71,6 +72,18 @@ pub(super) fn esi<'a>(
         };
         context.assemble(edge, template, account).await
     })
+}
+
+/// Notes whether a folder's file may still be written, before a step replaces its `Cache-Control`.
+pub(super) fn folder_file(cx: &mut Exchange, response: &mut Response) {
+    let may_be_of_folder = |it: &&mut Snapshot| it.in_folder.is_some() || it.page.is_some();
+    let Some(request) = cx.progress.snapshot.as_mut().filter(may_be_of_folder) else { return };
+    let cache_control = response.headers.value(CACHE_CONTROL);
+    request.is_unfinished = cache_control.is_some_and(caching::unfinished::is_mark_in);
+    // A response from the cache has lost it already, but not one that has passed.
+    if let Headers::Map(headers) = &mut response.headers {
+        headers.remove(&stored::OWN_CACHE_CONTROL);
+    }
 }
 
 /// Adds the headers of the distribution and of this edge.
@@ -157,6 +170,13 @@ pub(super) fn rules(cx: &mut Exchange, response: &mut Response) {
 pub(super) fn image(cx: &mut Exchange, response: &mut Response) {
     if let Some(plan) = cx.progress.image {
         plan.set_headers(response, cx.handler, &cx.account);
+    }
+}
+
+/// Takes back the lifetime that a policy, function or rule has given such a file.
+pub(super) fn unfinished(cx: &mut Exchange, response: &mut Response) {
+    if cx.progress.snapshot.as_ref().is_some_and(|it| it.is_unfinished) {
+        caching::unfinished::mark(response.headers.unpacked());
     }
 }
 

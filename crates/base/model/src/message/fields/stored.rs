@@ -9,6 +9,10 @@ use crate::url::Path;
 /// Stands for `Referer` and all `Sec-*` headers among those that select a copy. It is never sent.
 pub const CONTEXT: HeaderName = HeaderName::from_static("shoal-context");
 
+/// Directives for Shoal alone, as a targeted field (RFC 9213) that goes before all others. A folder
+/// sends it if its `_headers` give lifetimes, which are for browsers and further caches.
+pub static OWN_CACHE_CONTROL: HeaderName = HeaderName::from_static("shoal-lifetime");
+
 static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
 static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-from");
 static TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
@@ -44,8 +48,16 @@ impl Anonymous {
 #[inline]
 pub fn is_internal(name: &HeaderName) -> bool {
     name.as_str().starts_with("shoal-")
-        && [&IMPLICIT_VARY, &REWRITTEN_FROM, &TEMPLATE, &POOL_MEMBER, &TARGET_URL, &ANONYMOUS]
-            .contains(&name)
+        && [
+            &IMPLICIT_VARY,
+            &REWRITTEN_FROM,
+            &TEMPLATE,
+            &POOL_MEMBER,
+            &TARGET_URL,
+            &ANONYMOUS,
+            &OWN_CACHE_CONTROL,
+        ]
+        .contains(&name)
 }
 
 /// Removes all of them: from what an origin or a function sends, and from what a viewer gets.
