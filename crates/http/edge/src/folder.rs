@@ -11,7 +11,7 @@ use http::header::{
     LAST_MODIFIED, LOCATION, RANGE,
 };
 use http::{HeaderMap, HeaderValue, StatusCode};
-use model::fields::folder::{REFUSED, TARGET, Target};
+use model::fields::folder::{ASKED_AGAIN, REFUSED, TARGET, Target};
 use model::{Path, Tier};
 use policy::folder::has_own_tags;
 use ports::Account;
@@ -24,6 +24,9 @@ use crate::request::{Kind, SentUrl, ViewerRequest};
 use crate::snapshot::{Original, Snapshot};
 use crate::steps::{Context, Progress};
 use crate::{Edge, rules};
+
+/// The value of [`TARGET`] in a request that passes for a target.
+const FOR_TARGET: &str = "1";
 
 /// Takes the folder's own headers out of its response, and returns the target that it names.
 #[inline]
@@ -47,16 +50,32 @@ pub(crate) fn take_target(
 pub(crate) async fn load(
     edge: &Arc<Edge>,
     parent: &Snapshot,
-    target: Box<Target>,
+    mut target: Box<Target>,
     missing: Result<Response, Refusal>,
     account: &mut Account,
 ) -> Result<Response, Refusal> {
     let mut missing = missing?;
+    let mut answered = request(edge, parent, &target, FOR_TARGET, account).await;
+    // The cached answer that names the page may be of an earlier release.
+    if target.status == StatusCode::OK
+        && matches!(&answered, Some(Ok(it)) if it.status == StatusCode::NOT_FOUND)
+        && let Some(in_folder) = &parent.in_folder
+    {
+        let path = in_folder.requested_url.path.with_query(None);
+        let own =
+            Target { status: StatusCode::OK, path, is_passed: true, headers: HeaderMap::new() };
+        if let Some(Ok(mut present)) =
+            Box::pin(request(edge, parent, &own, ASKED_AGAIN, account)).await
+        {
+            present.headers.unpacked().remove(REFUSED);
+            let Some(named) = Target::take(present.headers.unpacked()) else { return Ok(present) };
+            *target = Target { is_passed: true, ..named };
+            answered = Box::pin(request(edge, parent, &target, FOR_TARGET, account)).await;
+        }
+    }
     let Target { status, path, .. } = &*target;
-    account.begin_step("folder");
-    account.explain(|| format!("names {path}, which is sent with {}", status.as_u16()));
     let is_page = *status == StatusCode::OK;
-    let mut response = match request(edge, parent, &target, account).await {
+    let mut response = match answered {
         Some(Ok(response)) if response.status == StatusCode::OK => response,
         Some(Ok(mut response)) if is_page => {
             let is_loop = leads_back(response.headers.unpacked(), parent);
@@ -100,14 +119,22 @@ pub(crate) async fn load(
     Ok(response)
 }
 
-/// `None` if a rule or function sends this viewer elsewhere, which may be its way to refuse.
+/// `purpose` is the value of [`TARGET`] if the request passes. `None` if a rule or function sends this
+/// viewer elsewhere, which may be its way to refuse.
 async fn request(
     edge: &Arc<Edge>,
     parent: &Snapshot,
     target: &Target,
+    purpose: &'static str,
     account: &mut Account,
 ) -> Option<Result<Response, Refusal>> {
-    let mut request = describe(parent, parent.original.as_deref()?, target)?;
+    let Target { status, path, .. } = target;
+    account.begin_step("folder");
+    account.explain(|| match purpose {
+        ASKED_AGAIN => format!("no longer has that file, and is asked for {path} again"),
+        _ => format!("names {path}, which is sent with {}", status.as_u16()),
+    });
+    let mut request = describe(parent, parent.original.as_deref()?, target, purpose)?;
     let mut own = Account::open(account.began, Tier::Edge, request.method.clone());
     own.viewer = account.viewer;
     own.path.clone_from(&account.path);
@@ -119,7 +146,8 @@ async fn request(
     context.parent = Some(parent);
     let decision = context.decide().await;
     let is_fetched = matches!(decision, Decision::Lookup(_) | Decision::Pass(_));
-    let is_diverted = is_fetched && request.resolved.requested_url.path != target.path;
+    let is_diverted =
+        is_fetched && request.resolved.requested_url.path.without_query() != target.path.as_str();
     // A guard's own page is no error page.
     let is_wanted = !is_diverted && (is_fetched || target.status == StatusCode::OK);
     let answered = match is_wanted {
@@ -139,7 +167,12 @@ async fn request(
     answered
 }
 
-fn describe(parent: &Snapshot, viewer: &Original, target: &Target) -> Option<Box<ViewerRequest>> {
+fn describe(
+    parent: &Snapshot,
+    viewer: &Original,
+    target: &Target,
+    purpose: &'static str,
+) -> Option<Box<ViewerRequest>> {
     // It may have a token, or a signed policy that covers the target too.
     let query = viewer.url.target.split_once('?').map(|(_, query)| query);
     let path = target.path.with_query(query);
@@ -151,7 +184,7 @@ fn describe(parent: &Snapshot, viewer: &Original, target: &Target) -> Option<Box
     let mut headers = viewer.headers.clone();
     headers.remove(TARGET);
     if target.is_passed || has_own_tags(&parent.resolved.distribution, requested, &target.path) {
-        headers.insert(TARGET, HeaderValue::from_static("1"));
+        headers.insert(TARGET, HeaderValue::from_static(purpose));
     }
     if target.status != StatusCode::OK {
         let conditions =

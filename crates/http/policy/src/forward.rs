@@ -102,11 +102,11 @@ pub fn forwarded_within(
     }
     let mut origins = site.origins_of(behavior);
     let follows = origins.any(|origin| origin.protocol_policy == OriginProtocolPolicy::MatchViewer);
-    let is_local = site.origins_of(behavior).any(|origin| origin.local().is_some());
+    let may_be_folder = site.origins_of(behavior).any(|origin| !origin.has_address());
     let needed = [
         follows.then_some(PROTO),
         site.cloudfront_headers.then_some(REQUEST_ID),
-        is_local.then_some(model::fields::folder::TARGET),
+        may_be_folder.then_some(model::fields::folder::TARGET),
     ];
     let of_rules = site.rules.unkeyed_headers().iter().map(|name| name.as_header().clone());
     let names = needed.into_iter().flatten().chain(of_rules);

@@ -315,6 +315,10 @@ pub(super) fn bypass(cx: &mut Context<'_>) -> Flow {
         _ => behaviors::bypass(request).or_else(|| request.resolved.bypass(&request.headers)),
     };
     let Some(matched) = matched else { return NEXT };
+    // With the header, a folder would apply no row.
+    if folder::is_asked_again(cx.request) {
+        cx.request.headers.remove(TARGET);
+    }
     // The other matches are how a site keeps a URL from being resized.
     if matches!(matched, policy::bypass::Match::Cookie | policy::bypass::Match::Header) {
         resize_passed(cx);

@@ -1,7 +1,7 @@
 //! What a request needs before a folder may answer it.
 
 use http::{HeaderMap, HeaderValue};
-use model::fields::folder::{AUTHENTICATED, TARGET};
+use model::fields::folder::{ASKED_AGAIN, AUTHENTICATED, TARGET};
 use ports::Account;
 use wire::exchange::Failure;
 
@@ -10,23 +10,29 @@ use crate::request::{Kind, ViewerRequest};
 use crate::rules;
 use crate::snapshot::Snapshot;
 
-/// Tells a node's folder whether a rule has authenticated the viewer, and notes the final URL.
+/// Tells a folder whether a rule has authenticated the viewer, and notes the final URL.
 pub(super) fn prepare(request: &mut ViewerRequest, snapshot: Option<&mut Snapshot>) {
     let resolved = request.resolved.clone();
-    let origins = || resolved.distribution.origins_of(resolved.behavior());
-    if origins().any(|origin| origin.local().is_some()) {
-        request.headers.remove(AUTHENTICATED);
-        if request.kind != Kind::FolderTarget {
-            request.headers.remove(TARGET);
-        }
-        if let Some(effects) = request.rule_effects.as_mut().filter(|it| it.is_authenticated) {
-            let header = HeaderMap::from_iter([(AUTHENTICATED, HeaderValue::from_static("1"))]);
-            effects.set.identify(header, &mut request.headers);
-        }
+    request.headers.remove(AUTHENTICATED);
+    if request.kind != Kind::FolderTarget {
+        request.headers.remove(TARGET);
     }
-    if let Some(snapshot) = snapshot.filter(|_| origins().any(|origin| !origin.has_address())) {
-        snapshot.in_folder = Some(Box::new(resolved.clone()));
+    if resolved.distribution.origins_of(resolved.behavior()).all(|origin| origin.has_address()) {
+        return;
     }
+    if let Some(effects) = request.rule_effects.as_mut().filter(|it| it.is_authenticated) {
+        let header = HeaderMap::from_iter([(AUTHENTICATED, HeaderValue::from_static("1"))]);
+        effects.set.identify(header, &mut request.headers);
+    }
+    if let Some(snapshot) = snapshot {
+        snapshot.in_folder = Some(Box::new(resolved));
+    }
+}
+
+/// Whether `request` repeats that of its parent, whose target has gone.
+pub(super) fn is_asked_again(request: &ViewerRequest) -> bool {
+    request.kind == Kind::FolderTarget
+        && request.headers.get(TARGET).is_some_and(|it| it == ASKED_AGAIN)
 }
 
 /// Lets a page that is sent for the URL of `parent` count as authenticated if that was.
@@ -45,7 +51,8 @@ pub(super) fn lead_to_folder(
 ) -> Result<(), Refusal> {
     let misdirected = || Refusal::Failed(Failure::Misdirected);
     let in_folder = parent.in_folder.as_deref().ok_or_else(misdirected)?;
-    let path = request.resolved.requested_url.path.with_query(None);
+    let query = in_folder.requested_url.path.query().filter(|_| is_asked_again(request));
+    let path = request.resolved.requested_url.path.with_query(query);
     let resolved = rules::rewrite(&parent.resolved.unsigned(), path);
     let resolved = resolved.with_other_urls([in_folder.requested_url.path.clone()]);
     if resolved.requested_url.path.as_str().strip_suffix(".html")

@@ -34,7 +34,7 @@ pub(super) fn definitions(name: &str) -> Vec<Change> {
     ]
 }
 
-fn token(name: &str, right: &str, site: &str) -> Token {
+pub(super) fn token(name: &str, right: &str, site: &str) -> Token {
     let digest = Some(TokenSecret::new([1, name.len() as u128]).digest());
     let keys = json!({ "name": name, "can": [right], "distributions": [site] });
     Token { digest, ..serde_json::from_value(keys).unwrap() }

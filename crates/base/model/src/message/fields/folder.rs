@@ -17,6 +17,8 @@ pub const REFUSED: HeaderName = HeaderName::from_static("shoal-refused");
 
 /// In a response, see [`Target`]. In a request: it is for a target, to which no row applies.
 pub const TARGET: HeaderName = HeaderName::from_static("shoal-file");
+/// The value of that header in a request that is for no target, but asks for the present one.
+pub const ASKED_AGAIN: &str = "again";
 
 /// The file that the viewer is to get in place of a 404.
 #[derive(Clone, Debug, PartialEq, Eq)]
