@@ -62,6 +62,10 @@ first.apply(site("home", "tunnel://home"))
 token = re.search(r"TOKEN=(\S+)", first.run("tunnel", "create", "home", "--site", "home"))[1]
 atexit.register(subprocess.Popen([SHOAL, "tunnel", "run", token, "--to", "./dist"]).kill)
 serves(second, "/", "other", Host="home.example")
+Path("dist/_headers").write_text("/staff/*\n  Basic-Auth: ann:secret\n")
+Path("dist/staff").mkdir()
+Path("dist/staff/a.txt").write_text("secret")
+kit.expect(second.get("/staff/a.txt", Host="home.example", **{"Shoal-Authenticated": "1"}), 403)
 
 first.stop(signal.SIGTERM)
 first.start()

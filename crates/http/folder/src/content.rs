@@ -6,11 +6,13 @@
 use std::collections::HashMap;
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::{FileExt, MetadataExt};
-use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
+use std::os::unix::fs::FileExt;
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
+
+use crate::stamp::Stamp;
 
 /// Bytes of one read.
 const CHUNK_BYTES: u64 = 256 << 10;
@@ -18,24 +20,11 @@ const CHUNK_BYTES: u64 = 256 << 10;
 /// out. Up to [`ALWAYS_HASHED_BYTES`], all nodes must agree, however busy they are.
 const HASHING_MAX: Duration = Duration::from_secs(10);
 const ALWAYS_HASHED_BYTES: u64 = 256 << 20;
-/// File times have the resolution of a timer tick, in which a file may change twice.
-const TIMER_TICK: Duration = Duration::from_millis(10);
 /// Files whose hash is remembered, with about 150 bytes each.
 const REMEMBERED_MAX: usize = 50_000;
 
 type Remembered = HashMap<Stamp, Arc<OnceLock<Option<blake3::Hash>>>>;
 static HASHES: LazyLock<Mutex<Remembered>> = LazyLock::new(Mutex::default);
-
-/// What changes whenever a file does, and with `chmod` or a new hard link too.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Stamp {
-    device: u64,
-    inode: u64,
-    /// The ctime: reproducible builds give every version the same mtime.
-    changed: SystemTime,
-    modified: Option<SystemTime>,
-    length: u64,
-}
 
 /// One version of an open file.
 pub(crate) struct Content {
@@ -44,27 +33,25 @@ pub(crate) struct Content {
     stamp: Stamp,
     length: u64,
     hash: Option<blake3::Hash>,
-}
-
-impl Stamp {
-    pub(crate) fn of(file: &File) -> io::Result<Stamp> {
-        let stat = file.metadata()?;
-        let since_epoch = Duration::new(stat.ctime().max(0) as u64, stat.ctime_nsec() as u32);
-        Ok(Stamp {
-            device: stat.dev(),
-            inode: stat.ino(),
-            changed: SystemTime::UNIX_EPOCH + since_epoch,
-            modified: stat.modified().ok(),
-            length: stat.len(),
-        })
-    }
+    /// Otherwise, it may be a part of a file that is still being written.
+    pub(crate) is_complete: bool,
 }
 
 impl Content {
-    /// Blocks, at the first time for as long as it takes to read the file.
-    pub(crate) fn of(file: File) -> io::Result<Content> {
-        let stamp = Stamp::of(&file)?;
-        Ok(Content { hash: hash(&file, stamp), length: stamp.length, stamp, file })
+    /// That of a `file` which had `stamp` when it was opened. Blocks, at the first time for as long
+    /// as it takes to read the file.
+    pub(crate) fn of(file: File, stamp: Stamp, now: SystemTime) -> io::Result<Content> {
+        let known = lock_hashes().get(&stamp).and_then(|it| it.get().copied());
+        let mut is_complete = stamp.is_complete_at(now);
+        let hash = match known {
+            Some(hash) => hash,
+            None => {
+                let hash = hash(&file, stamp, is_complete);
+                is_complete &= Stamp::of(&file.metadata()?) == stamp;
+                hash
+            }
+        };
+        Ok(Content { file, stamp, length: stamp.length, hash, is_complete })
     }
 
     pub(crate) fn length(&self) -> u64 {
@@ -85,7 +72,7 @@ impl Content {
     pub(crate) fn read(&mut self, start: u64, end: u64) -> io::Result<Bytes> {
         let mut chunk = vec![0; CHUNK_BYTES.min(end - start) as usize];
         self.file.read_exact_at(&mut chunk, start)?;
-        let now = Stamp::of(&self.file)?;
+        let now = Stamp::of(&self.file.metadata()?);
         if now != self.stamp && !self.has_same_bytes(now) {
             return Err(io::Error::other("the file has changed"));
         }
@@ -101,7 +88,7 @@ impl Content {
                 || self.hash.is_none_or(|it| read_hash(&self.file, self.length) == Some(it));
             return has_grown_before || has_same_start();
         }
-        match self.hash.and_then(|own| Some((own, hash(&self.file, now)?))) {
+        match self.hash.and_then(|own| Some((own, hash(&self.file, now, false)?))) {
             Some((own, present)) => own == present,
             None => now.modified == self.stamp.modified,
         }
@@ -109,18 +96,16 @@ impl Content {
 }
 
 /// Requests for one file wait for one computation.
-#[expect(clippy::disallowed_methods, reason = "it runs on a thread that may block")]
-fn hash(file: &File, stamp: Stamp) -> Option<blake3::Hash> {
+fn hash(file: &File, stamp: Stamp, is_complete: bool) -> Option<blake3::Hash> {
     let compute = || {
-        let age = stamp.changed.elapsed().unwrap_or(TIMER_TICK);
-        std::thread::sleep(TIMER_TICK.saturating_sub(age));
+        stamp.wait_for_tick();
         read_hash(file, stamp.length)
     };
-    // Such a file is read as fast as it is opened.
-    if stamp.length <= 16 << 10 {
+    // Reading such a file again is faster than waiting for the tick.
+    if stamp.length <= 16 << 10 && !is_complete {
         return read_hash(file, stamp.length);
     }
-    let mut all = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut all = lock_hashes();
     if all.len() >= REMEMBERED_MAX {
         // The larger half would take longest to read again.
         let mut lengths = Vec::from_iter(all.keys().map(|it| it.length));
@@ -129,7 +114,16 @@ fn hash(file: &File, stamp: Stamp) -> Option<blake3::Hash> {
     }
     let remembered = all.entry(stamp).or_default().clone();
     drop(all);
-    *remembered.get_or_init(compute)
+    let hash = *remembered.get_or_init(compute);
+    // An error of the disk may be gone at the next request.
+    if hash.is_none() && stamp.length <= ALWAYS_HASHED_BYTES {
+        lock_hashes().remove(&stamp);
+    }
+    hash
+}
+
+fn lock_hashes() -> MutexGuard<'static, Remembered> {
+    HASHES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// That of the first `length` bytes; `None` if they cannot be read, or not in time.

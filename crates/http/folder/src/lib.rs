@@ -6,23 +6,29 @@ mod content;
 mod files;
 mod lookup;
 mod private;
+mod release;
+mod root;
 mod send;
 mod server;
 mod settings;
+mod stamp;
+mod target;
 #[cfg(test)]
 mod tests;
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::SystemTime;
 use std::{fmt, io};
 
 use tokio::io::DuplexStream;
 use tokio::net::UnixStream;
 use tokio_util::either::Either;
 
-use files::{Files, HEADERS_FILE, REDIRECTS_FILE};
+use files::Files;
 pub use private::{CACHE_MARKER, DATA_MARKER, LOGS_MARKER};
+pub use server::Clock;
 use server::Server;
 
 /// A path whose content is served, or that is connected to.
@@ -55,11 +61,15 @@ pub struct Exposure {
 
 impl LocalOrigin {
     /// Reads `unix:PATH`, or a path that begins with `.` or `/`. Anything else may be a host.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it is the origin, whose clock made the file times"
+    )]
     pub fn parse(given: &str) -> Option<LocalOrigin> {
         let socket = given.strip_prefix("unix:");
         let path = socket.or(given.starts_with(['.', '/']).then_some(given))?;
         let files = Files { root: std::path::absolute(path).ok()?, ..Files::default() };
-        let server = Server { files, settings: Some(Default::default()), ..Server::default() };
+        let server = Server::new(files, Arc::new(SystemTime::now));
         Some(LocalOrigin { is_socket: socket.is_some(), server: Arc::new(server) })
     }
 
@@ -80,32 +90,28 @@ impl LocalOrigin {
         }
         for path in [&files.root].into_iter().chain(&files.link_targets) {
             let folder = resolved(path);
+            // What cannot be examined now is refused at each request.
             let listed = files::overlap(&folder, &files.private).map(PathBuf::as_path);
-            if let Some(private) = listed.or_else(|| private::node_data(&folder))
+            if let Some(private) = listed.or_else(|| private::node_data(&folder).ok()?)
                 && !self.is_socket
             {
                 return Err(Exposure { private: private.to_owned(), folder });
             }
         }
-        let settings = self.server.settings.as_ref().map(|_| Default::default());
-        Ok(LocalOrigin {
-            server: Arc::new(Server { files, settings, ..Server::default() }),
-            ..self
-        })
+        Ok(LocalOrigin { server: Arc::new(Server::new(files, self.server.clock.clone())), ..self })
     }
 
-    /// The same, which does not obey `_redirects` and `_headers`, and those of the two that it has.
-    pub fn without_settings(self) -> (LocalOrigin, Vec<PathBuf>) {
-        let paths = [REDIRECTS_FILE, HEADERS_FILE].map(|name| self.path().join(name));
-        let server = Arc::new(Server { files: self.server.files.clone(), ..Server::default() });
-        (LocalOrigin { server, ..self }, paths.into_iter().filter(|it| it.is_file()).collect())
+    /// The same with another `clock`, by which a test lets files age.
+    pub fn with_clock(self, clock: Clock) -> LocalOrigin {
+        let files = Files::clone(&self.server.releases.files);
+        LocalOrigin { server: Arc::new(Server::new(files, clock)), ..self }
     }
 
-    /// Logs the lines of `_redirects` and `_headers` that are left out, before the first request
-    /// would. Blocks.
-    pub fn check_settings(&self) {
-        if !self.is_socket && self.path().is_dir() {
-            drop(self.server.read_settings());
+    /// Begins to check a folder's release every second, until it is closed. Otherwise, only requests
+    /// notice a deploy, and no restriction ends.
+    pub fn watch(&self) {
+        if !self.is_socket {
+            tokio::spawn(self.server.clone().watch());
         }
     }
 
@@ -116,19 +122,29 @@ impl LocalOrigin {
 
     /// A connection for HTTP.
     pub async fn connect(&self) -> io::Result<Either<DuplexStream, UnixStream>> {
+        self.connect_while(Box::new(|| true)).await
+    }
+
+    /// The same. That of a folder ends at the first request for which `is_allowed` does not hold.
+    pub async fn connect_while(
+        &self,
+        is_allowed: Box<dyn Fn() -> bool + Send>,
+    ) -> io::Result<Either<DuplexStream, UnixStream>> {
         if !self.is_socket && tokio::fs::metadata(self.path()).await?.is_dir() {
-            return Ok(Either::Left(self.server.clone().connect()));
+            return Ok(Either::Left(self.server.clone().connect(is_allowed)));
         }
         UnixStream::connect(self.path()).await.map(Either::Right)
     }
 
-    /// Closes the open connections to a folder that is no longer served, each after its response.
+    /// Ends [`LocalOrigin::watch`] for a folder that is no longer served, and closes its connections,
+    /// each after its response.
     pub fn close(&self) {
         self.server.closed.cancel();
     }
 
-    fn path(&self) -> &Path {
-        &self.server.files.root
+    /// Its absolute path, which may have links.
+    pub fn path(&self) -> &Path {
+        &self.server.releases.files.root
     }
 }
 
@@ -141,7 +157,8 @@ impl fmt::Display for LocalOrigin {
 
 impl PartialEq for LocalOrigin {
     fn eq(&self, other: &LocalOrigin) -> bool {
-        self.is_socket == other.is_socket && self.server.files == other.server.files
+        self.is_socket == other.is_socket
+            && self.server.releases.files == other.server.releases.files
     }
 }
 
@@ -150,7 +167,7 @@ impl Eq for LocalOrigin {}
 /// Its settings, without what it remembers.
 impl fmt::Debug for LocalOrigin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Files { dot_names, link_targets, .. } = &self.server.files;
+        let Files { dot_names, link_targets, .. } = &*self.server.releases.files;
         write!(f, "{self} {dot_names:?} {link_targets:?}")
     }
 }

@@ -2,20 +2,27 @@
 
 use std::fs::File;
 use std::io;
+use std::time::SystemTime;
 
 use http::StatusCode;
 use model::{Path, percent};
 
-use crate::files::{Entry, Files, Refusal};
+use crate::files::{REDIRECTS_FILE, Refusal};
+use crate::release::Release;
+use crate::root::Entry;
 use crate::settings::{Action, Settings};
+use crate::stamp::Stamp;
 
 /// Directories in which a `404.html` is searched, from the root down.
 const DEPTH_MAX: usize = 16;
 
 pub(crate) enum Outcome {
     /// The URL's own file, and its path.
-    File(File, Path),
+    File(File, Stamp, Path),
+    /// That of a row.
     Redirect(StatusCode, String),
+    /// A redirect that adds or removes the final slash.
+    OtherSlash(String),
     /// The edge is to send the file with this path, with this status.
     Target(StatusCode, Path),
     /// A response without a body.
@@ -24,8 +31,9 @@ pub(crate) enum Outcome {
 
 /// One request's search.
 pub(crate) struct Lookup<'a> {
-    pub(crate) files: &'a Files,
+    pub(crate) release: &'a Release,
     pub(crate) settings: &'a Settings,
+    pub(crate) now: SystemTime,
     /// The request's `Host`.
     pub(crate) host: &'a str,
     pub(crate) is_authenticated: bool,
@@ -37,7 +45,7 @@ pub(crate) struct Lookup<'a> {
 
 /// What is at a URL without the rows. The paths are those of files.
 enum Found {
-    File(File, Path),
+    File(File, Stamp, Path),
     /// `/about.html` for `/about`.
     Page(Path),
     /// The page is at the URL with its final slash added or removed.
@@ -50,7 +58,7 @@ enum Found {
 impl Found {
     fn path(&self) -> Option<&Path> {
         match self {
-            Found::File(_, path) | Found::Page(path) | Found::OtherSlash(path) => Some(path),
+            Found::File(_, _, path) | Found::Page(path) | Found::OtherSlash(path) => Some(path),
             Found::Directory | Found::Nothing => None,
         }
     }
@@ -81,18 +89,21 @@ impl Lookup<'_> {
                 None if status.is_success() => return self.not_found(url),
                 None => return Ok(Outcome::Empty(status)),
             },
+            None if !self.is_for_target => self.warn_of_hidden_row(url, &found),
             None => {}
         }
         Ok(match found {
-            Found::File(file, path) => Outcome::File(file, path),
+            Found::File(_, stamp, _) if self.release.is_of_refused_release(&stamp) => {
+                self.refusal = Some(Refusal::UnreadableSettings);
+                Outcome::Empty(StatusCode::SERVICE_UNAVAILABLE)
+            }
+            Found::File(file, stamp, path) => Outcome::File(file, stamp, path),
             Found::Page(page) => Outcome::Target(StatusCode::OK, page),
             Found::OtherSlash(page) if self.is_sent_back(url, Some(&page)) => {
                 Outcome::Target(StatusCode::OK, page)
             }
             Found::Directory if self.is_sent_back(url, None) => self.not_found(url)?,
-            Found::OtherSlash(_) | Found::Directory => {
-                Outcome::Redirect(StatusCode::TEMPORARY_REDIRECT, with_other_slash(sent))
-            }
+            Found::OtherSlash(_) | Found::Directory => Outcome::OtherSlash(with_other_slash(sent)),
             Found::Nothing if self.refusal == Some(Refusal::Unreadable) => {
                 Outcome::Empty(StatusCode::FORBIDDEN)
             }
@@ -108,20 +119,31 @@ impl Lookup<'_> {
         let own = if bare == path { Some(url.with_query(None)) } else { index.clone() };
         let Some(own) = own else { return Ok(Found::Nothing) };
         let is_directory = match self.open(&own)? {
-            Entry::File(file) => return Ok(Found::File(file, own)),
+            Entry::File(file, stamp) => return Ok(Found::File(file, stamp, own)),
             entry => matches!(entry, Entry::Directory) && bare == path,
         };
         if let Some(index) = index.filter(|_| is_directory)
-            && let Entry::File(_) = self.open(&index)?
+            && let Entry::File(..) = self.open(&index)?
         {
             return Ok(Found::OtherSlash(index));
         }
         if let Some(page) = page
-            && let Entry::File(_) = self.open(&page)?
+            && let Entry::File(..) = self.open(&page)?
         {
             return Ok(if bare == path { Found::Page(page) } else { Found::OtherSlash(page) });
         }
         Ok(if is_directory { Found::Directory } else { Found::Nothing })
+    }
+
+    fn warn_of_hidden_row(&self, url: &Path, found: &Found) {
+        let Some(file) = found.path() else { return };
+        if let Some(line) = self.settings.hidden_row(self.host, url, file) {
+            let problem = format!(
+                "line {line}: the file {file} goes before this row, as only at Netlify: to apply \
+                 the row, end its status in !"
+            );
+            self.release.log_once(REDIRECTS_FILE, &problem);
+        }
     }
 
     /// Whether a row would redirect the viewer again if `url` lost or gained its final slash.
@@ -145,7 +167,7 @@ impl Lookup<'_> {
         let ends = Vec::from_iter(path.match_indices('/').take(DEPTH_MAX).map(|(at, _)| at));
         for page in ends.into_iter().rev().map(|end| format!("{}/404.html", &path[..end])) {
             if let Ok(page) = Path::parse(&page)
-                && let Entry::File(_) = self.files.open(&page)?
+                && let Entry::File(..) = self.release.root.entry(&page, self.now)?
             {
                 return Ok(Outcome::Target(StatusCode::NOT_FOUND, page));
             }
@@ -155,7 +177,12 @@ impl Lookup<'_> {
 
     /// Notes the first refusal.
     fn open(&mut self, path: &Path) -> io::Result<Entry> {
-        let entry = self.files.open(path)?;
+        let entry = match self.release.root.entry(path, self.now)? {
+            Entry::File(_, stamp) if self.release.is_settings(&stamp) => {
+                Entry::Refused(Refusal::Settings)
+            }
+            entry => entry,
+        };
         if let Entry::Refused(refusal) = entry {
             self.refusal.get_or_insert(refusal);
         }

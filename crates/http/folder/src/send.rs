@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use caching::{Condition, Ranged};
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use http::header::{ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, DATE, ETAG, LAST_MODIFIED};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode};
@@ -51,7 +51,7 @@ pub(crate) fn send(
     };
     *response.status_mut() = status;
     if method == Method::GET {
-        *response.body_mut() = body(content, bytes);
+        *response.body_mut() = body(content, bytes)?;
     }
     Ok(())
 }
@@ -76,7 +76,14 @@ pub(crate) fn add_validators(
     Ok(())
 }
 
-fn body(content: Content, bytes: Range<u64>) -> Body {
+/// Blocks for the first chunk, so that a small file needs no second thread, and a file that has
+/// just changed is found before the head is sent.
+fn body(mut content: Content, mut bytes: Range<u64>) -> io::Result<Body> {
+    if bytes.is_empty() {
+        return Ok(Body::default());
+    }
+    let first = content.read(bytes.start, bytes.end)?;
+    bytes.start += first.len() as u64;
     let next = |(mut content, bytes): (Content, Range<u64>)| async move {
         if bytes.is_empty() {
             return Ok(None);
@@ -88,7 +95,8 @@ fn body(content: Content, bytes: Range<u64>) -> Body {
         };
         spawn_blocking(read).await?
     };
-    Body::new(StreamBody::new(stream::try_unfold((content, bytes), next)))
+    let rest = stream::try_unfold((content, bytes), next);
+    Ok(Body::new(StreamBody::new(stream::iter([Ok(Frame::data(first))]).chain(rest))))
 }
 
 pub(crate) fn content_type(path: &Path) -> HeaderValue {

@@ -1,56 +1,74 @@
 //! The HTTP server of a folder, with the headers that the caches in front of it need.
 
-use std::collections::BTreeSet;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
+use caching::unfinished::{self, FORBIDDING};
 use futures_util::FutureExt;
-use http::header::{
-    ALLOW, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, EXPIRES, HOST, LOCATION,
-};
+use http::header::{ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION};
 use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use model::Path;
-use model::fields::folder::{AUTHENTICATED, DEFAULT_CACHE_CONTROL, REFUSED, TARGET, Target};
+use model::fields::folder::{AUTHENTICATED, DEFAULT_CACHE_CONTROL, REFUSED, TARGET};
+use model::fields::remove_where;
+use model::fields::stored::OWN_CACHE_CONTROL;
 use tokio::io::{DuplexStream, duplex};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use crate::content::Content;
-use crate::files::{Entry, Files, HEADERS_FILE, REDIRECTS_FILE, Refusal};
+use crate::files::{Files, HEADERS_FILE, Refusal, SETTINGS_FILES};
 use crate::lookup::{Lookup, Outcome, normalized};
+use crate::release::{Release, Releases};
+use crate::root::Entry;
 use crate::send::{Body, add_validators, content_type, send};
-use crate::settings::cached::CachedSettings;
-use crate::settings::{Action, Settings};
+use crate::settings::has_directive;
+use crate::target::{is_about_file, target};
 
 const BUFFER_BYTES: usize = 64 * 1024;
-/// Refused paths that are logged, each once.
-const LOGGED_MAX: usize = 100;
+/// How often a request begins again, since a deploy has replaced its release or its file.
+const ATTEMPTS_MAX: usize = 6;
+/// For how long the root may be missing between the two renames of a deploy.
+const RENAME_PAUSE: Duration = Duration::from_millis(10);
+/// The pause between two checks of the release, beside those of requests.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time with which those of files are compared.
+pub type Clock = Arc<dyn Fn() -> SystemTime + Send + Sync>;
 
 /// What the connections to one folder share.
-#[derive(Default)]
 pub(crate) struct Server {
-    pub(crate) files: Files,
-    /// None if `_redirects` and `_headers` are not obeyed.
-    pub(crate) settings: Option<CachedSettings>,
-    pub(crate) logged: Mutex<BTreeSet<String>>,
+    pub(crate) releases: Releases,
+    pub(crate) clock: Clock,
     pub(crate) closed: CancellationToken,
 }
 
 impl Server {
+    pub(crate) fn new(files: Files, clock: Clock) -> Server {
+        Server { releases: Releases::of(files), clock, closed: CancellationToken::new() }
+    }
+
     /// The connection's task ends when it is dropped.
-    pub(crate) fn connect(self: Arc<Server>) -> DuplexStream {
+    pub(crate) fn connect(
+        self: Arc<Server>,
+        is_allowed: Box<dyn Fn() -> bool + Send>,
+    ) -> DuplexStream {
         let (client, stream) = duplex(BUFFER_BYTES);
         let closed = self.closed.clone();
         // An error closes the connection, so that caches serve what they have.
         let service = service_fn(move |request: Request<Incoming>| {
             let server = self.clone();
-            let response = spawn_blocking(move || server.respond(&request.into_parts().0));
+            let is_allowed = is_allowed();
+            let response = spawn_blocking(move || match is_allowed {
+                true => server.respond(&request.into_parts().0),
+                false => Err(ErrorKind::PermissionDenied.into()),
+            });
             response.map(|joined| joined?)
         });
         let mut http = http1::Builder::new();
@@ -65,159 +83,186 @@ impl Server {
         client
     }
 
-    /// Blocks.
-    pub(crate) fn read_settings(&self) -> io::Result<Option<Arc<Settings>>> {
-        self.settings.as_ref().map_or_else(|| Ok(Some(Arc::default())), |it| it.get(&self.files))
+    /// Checks the release until the server is closed, and logs why that fails.
+    pub(crate) async fn watch(self: Arc<Server>) {
+        let mut last_error = None;
+        while !self.closed.is_cancelled() {
+            let server = self.clone();
+            let checked = spawn_blocking(move || server.releases.check((server.clock)())).await;
+            // The path may be that of a socket, or of a folder that is yet to be built.
+            let error =
+                checked.ok().and_then(Result::err).filter(|it| !crate::stamp::is_missing(it));
+            if let Some(error) = error.as_ref().filter(|it| last_error != Some(it.kind())) {
+                let folder = self.releases.files.root.display();
+                tracing::error!("{folder} is not served until it can be read: {error}");
+            }
+            last_error = error.map(|it| it.kind());
+            self.closed.run_until_cancelled(tokio::time::sleep(CHECK_INTERVAL)).await;
+        }
     }
 
+    #[expect(clippy::disallowed_methods, reason = "it runs on a thread that may block")]
     fn respond(&self, request: &Parts) -> io::Result<Response<Body>> {
+        for _ in 1..ATTEMPTS_MAX {
+            match self.respond_from_last_release(request) {
+                Ok(response) => return Ok(response),
+                Err(error) if error.kind() == ErrorKind::NotFound => {
+                    std::thread::sleep(RENAME_PAUSE)
+                }
+                Err(_) => {}
+            }
+        }
+        self.respond_from_last_release(request)
+    }
+
+    /// Fails if that is no longer the current one.
+    fn respond_from_last_release(&self, request: &Parts) -> io::Result<Response<Body>> {
+        let now = (self.clock)();
+        let release = self.releases.last(now)?;
+        let sent = request.uri.path_and_query().map_or("/", |it| it.as_str());
+        let found = look_up(&release, request, sent, now);
+        if !Arc::ptr_eq(&self.releases.current(now)?, &release) {
+            return Err(io::Error::other("the release has changed"));
+        }
         let mut response = Response::<Body>::default();
         let headers = response.headers_mut();
         headers.insert(CACHE_CONTROL, HeaderValue::from_static(DEFAULT_CACHE_CONTROL));
         headers.insert(CONTENT_LENGTH, 0.into());
-        let sent = request.uri.path_and_query().map_or("/", |it| it.as_str());
-        if request.method != Method::GET && request.method != Method::HEAD {
-            headers.insert(ALLOW, HeaderValue::from_static("GET,HEAD"));
-            *response.status_mut() = StatusCode::METHOD_NOT_ALLOWED;
-        } else if let Some(url) = normalized(sent) {
-            self.look_up(request, &url, sent, &mut response)?;
-        } else {
-            *response.status_mut() = StatusCode::NOT_FOUND;
+        let is_read = request.method == Method::GET || request.method == Method::HEAD;
+        match found? {
+            Found::Outcome(lookup, url, outcome) if is_read || keeps_method(&outcome) => {
+                answer(request, &lookup, &url, outcome, &mut response)?;
+            }
+            Found::NoSettings => {
+                headers.insert(
+                    REFUSED,
+                    HeaderValue::from_static(Refusal::UnreadableSettings.as_str()),
+                );
+                *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+            }
+            Found::NoPath if is_read => *response.status_mut() = StatusCode::NOT_FOUND,
+            Found::NoPath | Found::Outcome(..) => {
+                headers.insert(ALLOW, HeaderValue::from_static("GET,HEAD"));
+                *response.status_mut() = StatusCode::METHOD_NOT_ALLOWED;
+            }
+        }
+        if response.status() == StatusCode::SERVICE_UNAVAILABLE {
+            response.headers_mut().remove(CACHE_CONTROL);
         }
         Ok(response)
     }
+}
 
-    fn look_up(
-        &self,
-        request: &Parts,
-        url: &Path,
-        sent: &str,
-        response: &mut Response<Body>,
-    ) -> io::Result<()> {
-        let headers = response.headers_mut();
-        let Some(settings) = self.read_settings()? else {
-            headers.insert(REFUSED, HeaderValue::from_static(Refusal::UnreadableSettings.as_str()));
-            headers.remove(CACHE_CONTROL);
-            *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+/// What a release has for a request.
+enum Found<'a> {
+    /// With the normalized URL.
+    Outcome(Lookup<'a>, Path, Outcome),
+    /// The URL can name no file.
+    NoPath,
+    NoSettings,
+}
+
+fn look_up<'a>(
+    release: &'a Release,
+    request: &'a Parts,
+    sent: &str,
+    now: SystemTime,
+) -> io::Result<Found<'a>> {
+    let Some(url) = normalized(sent) else { return Ok(Found::NoPath) };
+    let Some(settings) = release.settings()? else { return Ok(Found::NoSettings) };
+    let mut lookup = Lookup {
+        release,
+        settings,
+        now,
+        host: request.headers.get(HOST).and_then(|it| it.to_str().ok()).unwrap_or_default(),
+        is_authenticated: request.headers.contains_key(AUTHENTICATED),
+        is_for_target: request.headers.contains_key(TARGET),
+        refusal: None,
+    };
+    let outcome = lookup.run(&url, sent)?;
+    Ok(Found::Outcome(lookup, url, outcome))
+}
+
+/// Whether it is a redirect for any method (RFC 9110 §15.4.8 and §15.4.9).
+fn keeps_method(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Redirect(status, _) if matches!(status.as_u16(), 307 | 308))
+}
+
+fn answer(
+    request: &Parts,
+    lookup: &Lookup<'_>,
+    url: &Path,
+    outcome: Outcome,
+    response: &mut Response<Body>,
+) -> io::Result<()> {
+    let Lookup { release, settings, now, refusal, .. } = *lookup;
+    let headers = response.headers_mut();
+    let mut own = settings.headers(url, &mut |line, problem| {
+        release.log_once(HEADERS_FILE, &format!("line {line}: {problem}"));
+    });
+    if !matches!(outcome, Outcome::File(..) | Outcome::Target(..)) {
+        remove_where(&mut own, is_about_file);
+    }
+    if let Some(refusal) = refusal.filter(|_| !matches!(outcome, Outcome::File(..))) {
+        // Any path can be restricted, for which the line in its file has been named.
+        if refusal != Refusal::Unauthenticated {
+            let problem = format!("is not served, since {}", refusal.as_str());
+            release.log_once(url.without_query(), &problem);
+        }
+        if !matches!(outcome, Outcome::Redirect(..) | Outcome::OtherSlash(_)) {
+            headers.insert(REFUSED, HeaderValue::from_static(refusal.as_str()));
+        }
+    }
+    let (status, location) = match outcome {
+        Outcome::File(file, stamp, path) => {
+            let content = Content::of(file, stamp, now)?;
+            headers.insert(CONTENT_TYPE, content_type(&path));
+            add_validators(&content, &own, headers)?;
+            headers.extend(own_cache_control(&own).map(|it| (OWN_CACHE_CONTROL.clone(), it)));
+            headers.extend(own);
+            if !content.is_complete || release.may_lack_headers(now) {
+                unfinished::mark(headers);
+            }
+            send(request, content, response)?;
+            if response.status() != StatusCode::NOT_MODIFIED {
+                warn_of_nested_settings(lookup, &path);
+            }
             return Ok(());
-        };
-        let mut lookup = Lookup {
-            files: &self.files,
-            settings: &settings,
-            host: request.headers.get(HOST).and_then(|it| it.to_str().ok()).unwrap_or_default(),
-            is_authenticated: request.headers.contains_key(AUTHENTICATED),
-            is_for_target: request.headers.contains_key(TARGET),
-            refusal: None,
-        };
-        let outcome = lookup.run(url, sent)?;
-        let mut own = settings.headers(url);
-        if !matches!(outcome, Outcome::File(..) | Outcome::Target(..)) {
-            remove_where(&mut own, is_about_file);
         }
-        if let Some(refusal) = lookup.refusal.filter(|_| !matches!(outcome, Outcome::File(..))) {
-            // Any path can be restricted, for which the line in its file has been named.
-            if refusal != Refusal::Unauthenticated {
-                self.log_once(
-                    url.without_query(),
-                    &format!("is not served, since {}", refusal.as_str()),
-                );
-            }
-            if !matches!(outcome, Outcome::Redirect(..)) {
-                headers.insert(REFUSED, HeaderValue::from_static(refusal.as_str()));
-            }
+        Outcome::Target(status, path) => {
+            target(lookup, url, status, path, std::mem::take(&mut own)).put(headers);
+            (StatusCode::NOT_FOUND, None)
         }
-        *response.status_mut() = match outcome {
-            Outcome::File(file, path) => {
-                self.warn_of_nested_settings(&path)?;
-                headers.insert(CONTENT_TYPE, content_type(&path));
-                let content = Content::of(file)?;
-                add_validators(&content, &own, headers)?;
-                headers.extend(own);
-                return send(request, content, response);
-            }
-            Outcome::Target(status, path) => {
-                target(&lookup, status, path, own).put(headers);
-                StatusCode::NOT_FOUND
-            }
-            Outcome::Redirect(status, location) => {
-                headers.extend(own);
-                headers
-                    .insert(LOCATION, location.into_bytes().try_into().map_err(io::Error::other)?);
-                status
-            }
-            Outcome::Empty(status) => {
-                headers.extend(own);
-                status
-            }
-        };
-        Ok(())
+        Outcome::Redirect(status, location) => (status, Some(location)),
+        Outcome::OtherSlash(location) => (StatusCode::TEMPORARY_REDIRECT, Some(location)),
+        Outcome::Empty(status) => (status, None),
+    };
+    headers.extend(own);
+    if let Some(location) = location {
+        headers.insert(LOCATION, location.into_bytes().try_into().map_err(io::Error::other)?);
     }
-
-    /// A site with an `origin_path` has them beside its index file.
-    fn warn_of_nested_settings(&self, file: &Path) -> io::Result<()> {
-        let directory = file.as_str().strip_suffix("/index.html").filter(|it| !it.is_empty());
-        for name in [REDIRECTS_FILE, HEADERS_FILE] {
-            if let Some(Ok(path)) = directory.map(|it| Path::parse(&format!("{it}/{name}")))
-                && let Entry::Refused(Refusal::Settings) = self.files.open(&path)?
-            {
-                let problem = "is not obeyed, since it is not at the top: serve its directory with \
-                    `shoal folder`, or import it with `shoal apply`";
-                self.log_once(path.as_str(), problem);
-            }
-        }
-        Ok(())
-    }
-
-    fn log_once(&self, path: &str, problem: &str) {
-        let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
-        if logged.len() < LOGGED_MAX && logged.insert(format!("{path} {problem}")) {
-            tracing::warn!("{path} of {} {problem}", self.files.root.display());
-        }
-    }
+    *response.status_mut() = status;
+    Ok(())
 }
 
-/// The target at `path`, for a URL to which `_headers` gives the headers `wanted`.
-fn target(lookup: &Lookup<'_>, status: StatusCode, path: Path, wanted: HeaderMap) -> Target {
-    let Lookup { settings, host, .. } = *lookup;
-    let of_file = settings.headers(&path);
-    let mut headers = HeaderMap::new();
-    for name in wanted.keys().chain(of_file.keys().filter(|it| !wanted.contains_key(*it))) {
-        if !wanted.contains_key(name) {
-            headers.insert(name, HeaderValue::from_static(""));
-        } else if wanted.get_all(name) != of_file.get_all(name) {
-            headers.extend(wanted.get_all(name).iter().map(|it| (name.clone(), it.clone())));
+/// What Shoal goes by if `_headers` gives a file lifetimes. It must see the next deploy.
+fn own_cache_control(own: &HeaderMap) -> Option<HeaderValue> {
+    let names = || own.keys().filter(|name| unfinished::states_lifetime(name));
+    let is_given = |directive: &&str| names().any(|name| has_directive(own, name, directive));
+    let value = FORBIDDING.into_iter().find(is_given).unwrap_or(DEFAULT_CACHE_CONTROL);
+    names().next().map(|_| HeaderValue::from_static(value))
+}
+
+/// A site with an `origin_path` has them beside its index file.
+fn warn_of_nested_settings(Lookup { release, now, .. }: &Lookup<'_>, file: &Path) {
+    let directory = file.as_str().strip_suffix("/index.html").filter(|it| !it.is_empty());
+    for name in SETTINGS_FILES {
+        if let Some(Ok(path)) = directory.map(|it| Path::parse(&format!("{it}/{name}")))
+            && let Ok(Entry::Refused(Refusal::Settings)) = release.root.entry(&path, *now)
+        {
+            let problem = "is not obeyed, since it is not at the top: serve its directory with \
+                `shoal folder`, or import it with `shoal apply`";
+            release.log_once(path.as_str(), problem);
         }
     }
-    // No purge of the requested URL's tags would cover the copy.
-    let has_own_tags = headers.keys().any(caching::is_tag_field);
-    let forbids_keeping = |value: &HeaderValue| {
-        let value = value.to_str().unwrap_or_default().to_ascii_lowercase();
-        ["no-store", "no-cache", "private"].iter().any(|it| value.contains(it))
-    };
-    let is_kept = |name: &HeaderName| {
-        status.is_success()
-            && [CONTENT_ENCODING, CONTENT_TYPE].contains(name)
-            && wanted.contains_key(name)
-            || name == CACHE_CONTROL && wanted.get_all(name).iter().any(forbids_keeping)
-    };
-    remove_where(&mut headers, |name| is_about_file(name) && !is_kept(name));
-    let has_row = match settings.action(host, &path, Some(&path)) {
-        Some(Action::Serve { status, path: to, .. }) => !status.is_success() || to != path,
-        action => action.is_some(),
-    };
-    Target { status, path, is_passed: has_own_tags || has_row, headers }
-}
-
-/// Whether a header of `_headers` is only right for the URL's own file. With its lifetime, a 404 or
-/// a fallback page would outlast the deploy that brings the file.
-fn is_about_file(name: &HeaderName) -> bool {
-    [CONTENT_ENCODING, CONTENT_TYPE, EXPIRES].contains(name)
-        || name.as_str().ends_with("cache-control")
-        || name == "surrogate-control"
-        || caching::is_tag_field(name)
-}
-
-fn remove_where(headers: &mut HeaderMap, is_removed: impl Fn(&HeaderName) -> bool) {
-    let names = Vec::from_iter(headers.keys().filter(|it| is_removed(it)).cloned());
-    names.iter().for_each(|name| drop(headers.remove(name)));
 }

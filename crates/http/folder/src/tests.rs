@@ -1,9 +1,28 @@
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
+
+mod deploys;
+mod lines;
+
+/// Files are this old for the server, unless a test sets another clock.
+const AGE: Duration = Duration::from_hours(1);
+
+#[expect(clippy::disallowed_methods, reason = "it is compared with the times of real files")]
+fn now() -> SystemTime {
+    SystemTime::now()
+}
+
+/// Lets the server check its folder, as it would after these `seconds`.
+fn check_after(origin: &LocalOrigin, seconds: u64) {
+    let releases = &origin.server.releases;
+    let now = (origin.server.clock)();
+    [now, now + Duration::from_secs(seconds)].iter().for_each(|it| releases.check(*it).unwrap());
+}
 
 /// A site in `www`, behind the link `current`, beside a secret.
 fn site() -> (tempfile::TempDir, LocalOrigin) {
@@ -39,12 +58,18 @@ fn site() -> (tempfile::TempDir, LocalOrigin) {
 fn at(home: &tempfile::TempDir, name: &str) -> Result<LocalOrigin, Exposure> {
     LocalOrigin::parse(home.path().join(name).to_str().unwrap())
         .unwrap()
+        .with_clock(Arc::new(|| now() + AGE))
         .limited(&[], &[home.path().join("data")])
 }
 
 async fn get(origin: &LocalOrigin, target: &str, headers: &str) -> String {
+    send(origin, "GET", target, headers).await
+}
+
+async fn send(origin: &LocalOrigin, method: &str, target: &str, headers: &str) -> String {
     let mut stream = origin.connect().await.unwrap();
-    let request = format!("GET {target} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n{headers}\r\n");
+    let request =
+        format!("{method} {target} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n{headers}\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).await.unwrap();
@@ -184,9 +209,6 @@ async fn first_row_wins_and_a_file_unless_it_is_forced() {
     check(&origin, &cases).await;
     write(&home, "_redirects", "/old/* /new 308");
     check(&origin, &[("/old/a", "308 Permanent")]).await;
-    let (connector, ignored) = origin.without_settings();
-    assert_eq!(ignored.len(), 1);
-    check(&connector, &[("/old/a", "404"), ("/_redirects", "404")]).await;
 }
 
 #[tokio::test]
@@ -214,6 +236,7 @@ async fn row_holds_for_every_spelling_of_a_page_and_never_loops() {
         ("/docs/* /gone 410!\n/f/* /docs/:splat 200", &[("/f/", "200 /docs/index.html pass")]),
     ] {
         write(&home, "_redirects", rows);
+        check_after(&origin, 60);
         for (target, expected) in cases {
             let response = get(&origin, target, "shoal-authenticated: 1\r\n").await;
             assert!(response.contains(expected), "{rows}: {target}: {response}");
@@ -229,13 +252,15 @@ fn password_holds_however_its_path_is_written() {
         "/staff/*\n/other/*",
         "/a\n X: 1\nstaff/:f",
         "/a /staff/*",
+        "/sta:rest/:name.html",
         "/staff/*# x",
         "/staff/*\n A: b\n  https://cdn.example\n  /x.css",
         " staff/*",
         "/*\n# X: 1\n/staff/*",
         "/staff/*\n A: b\n img-src * data:\n script-src self",
     ] {
-        let settings = settings::Settings::parse("", &format!("{paths}\n  Basic-Auth: a:b"));
+        let parsed = settings::Parsed::new("", &format!("{paths}\n  Basic-Auth: a:b")).unwrap();
+        let settings = settings::Settings::after(None, parsed);
         let is_restricted = |path| settings.is_restricted(&model::Path::parse(path).unwrap());
         assert_eq!(["/staff/x.html", "/open"].map(is_restricted), [true, false], "{paths}");
     }
@@ -257,10 +282,10 @@ async fn settings_may_be_in_another_encoding_or_elsewhere_and_a_removed_header_i
 
 #[test]
 fn lines_that_are_left_out_are_named() {
-    let rows = "/a /b\n/api/* https://api.example/:splat 200\n/c /d 302 Country=de\n/e\n\
+    let rows = "/a /b 301\n/api/* https://api.example/:splat 200\n/c /d 302 Country=de\n/e\n\
         https://old.example/* /:splat\n/f /g 200! Role=admin";
     let headers = "X-A: 1\n/*\n  Content-Length: 1\n  Basic-Auth: ann:secret\n  A B: c\n  X-B: 1";
-    let warnings = settings::Settings::parse(rows, headers).warnings;
+    let warnings = settings::Parsed::new(rows, headers).unwrap().warnings;
     let places = warnings.iter().map(|it| it.split(": ").take(2).collect::<String>());
     let expected = (2..=6).map(|line| format!("_redirectsline {line}"));
     let expected = expected.chain([1, 3, 4, 5].map(|line| format!("_headersline {line}")));
@@ -302,8 +327,6 @@ async fn restricted_path_is_only_for_authenticated_viewers_in_any_spelling() {
         assert_eq!(response.contains("www/"), target.starts_with("/about") || target == "/docs/");
         assert!(!response.contains("secret"), "{target}");
     }
-    write(&home, "_headers", vec![b'#'; (4 << 20) + 1]);
-    assert!(get(&origin, "/about.html", "").await.starts_with("HTTP/1.1 503"));
 }
 
 #[tokio::test]
@@ -364,7 +387,8 @@ async fn version_is_the_content_whatever_the_size_and_dates() {
 fn response_ends_only_if_its_bytes_are_overwritten() {
     let (home, _) = site();
     let path = write(&home, "a.mp4", vec![b'a'; 1 << 20]);
-    let mut content = content::Content::of(fs::File::open(&path).unwrap()).unwrap();
+    let stamp = stamp::Stamp::of(&path.metadata().unwrap());
+    let mut content = content::Content::of(fs::File::open(&path).unwrap(), stamp, now()).unwrap();
     fs::hard_link(&path, home.path().join("release")).unwrap();
     assert!(content.read(0, 10).is_ok());
     fs::write(&path, vec![b'a'; 2 << 20]).unwrap();

@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
+use control::{Change, Command};
 use folder_fixture::Folder;
 use lab::{Ask, Lab, Reply};
 use serde_json::{Value, json};
+
+use super::two_sites::token;
 
 const ANN: &str = "authorization:Basic YW5uOmdvb2Q=";
 
@@ -124,10 +127,11 @@ fn restricted_path_gets_403_until_a_rule_authenticates_its_viewer() {
 }
 
 #[test]
-fn ttls_of_the_site_apply_and_hashed_files_live_long() {
+fn ttls_of_the_site_apply_and_versioned_files_live_long() {
     let responses = json!([{ "path_pattern": "/docs/*", "default_ttl_seconds": 600 }]);
     let files = ["/a.html", "/docs/a.html", "/assets/index-B7x2kQ9a.js"];
-    let (lab, folder) = site(json!({ "origin_responses": responses }), &files);
+    let keys = json!({ "origin_responses": responses, "versioned_files": true });
+    let (lab, folder) = site(keys, &files);
     let urls = ["/a", "/docs/a", files[2], "/docs/new.html", "/assets/index-C8y3kR0b.js"];
     let lifetimes = urls.map(|url| lab.get("e1", url).header("cache-control"));
     assert!(lifetimes[1].contains("max-age=2, s-maxage=600"), "{lifetimes:?}");
@@ -138,6 +142,126 @@ fn ttls_of_the_site_apply_and_hashed_files_live_long() {
         urls.map(|url| lab.get("e1", url).body()),
         ["new", files[1], files[2], "new", "new"]
     );
+}
+
+#[test]
+fn name_alone_gives_no_lifetime() {
+    let script = "/assets/index-B7x2kQ9a.js";
+    let (lab, folder) = site(json!({}), &[script]);
+    assert!(lab.get("e1", script).header("cache-control").contains("max-age=2,"));
+    folder.write(script, "new").unwrap();
+    lab.wait(3);
+    assert_eq!(lab.get("e1", script).body(), "new");
+}
+
+#[test]
+fn lifetimes_of_headers_are_for_browsers_and_what_forbids_caching_holds() {
+    let blocks = "/_headers:/a\n Cache-Control: max-age=600, s-maxage=600\n\
+        /b\n CDN-Cache-Control: max-age=600\n/c\n Cache-Control: private, max-age=600\n\
+        /ttl\n Cache-Control: max-age=1\n/set\n Cache-Control: max-age=1";
+    let set = json!([{ "name": "Cache-Control", "value": "max-age=60" }]);
+    let responses = json!([
+        { "path_pattern": "/ttl", "default_ttl_seconds": 600 },
+        { "path_pattern": "/set", "set_headers": set },
+    ]);
+    let rules = json!([{ "when": { "query": { "pass": "*" } }, "bypass_cache": true }]);
+    let files = ["/a", "/b", "/c", "/ttl", "/set"];
+    let keys = json!({ "origin_responses": responses, "rules": rules });
+    let (lab, folder) = site(keys, &[&files[..], &[blocks]].concat());
+    let bodies = || files.map(|url| lab.get("e1", url).body());
+    assert_eq!(bodies(), files);
+    for url in ["/a", "/a?pass=1"] {
+        let response = lab.get("e1", url);
+        assert_eq!(response.header("cache-control"), "max-age=600, s-maxage=600");
+        assert_eq!(response.header("shoal-lifetime"), "");
+    }
+    files.iter().for_each(|file| folder.write(file, "new").unwrap());
+    assert_eq!(bodies(), ["/a", "/b", "new", "/ttl", "/set"]);
+    lab.wait(3);
+    assert_eq!(bodies(), ["new", "new", "new", "/ttl", "/set"]);
+}
+
+#[test]
+fn unfinished_file_gets_no_long_lifetime_from_any_setting_until_it_is_complete() {
+    let script = "/app-B7x2kQ9a.js";
+    let year = "max-age=31536000";
+    let set = json!([{ "name": "Cache-Control", "value": year }]);
+    let behavior = |keys: Value| {
+        let mut behavior = json!({ "target_origin_id": "main" });
+        behavior.as_object_mut().unwrap().extend(keys.as_object().unwrap().clone());
+        json!({ "default_cache_behavior": behavior })
+    };
+    for (keys, blocks) in [
+        (json!({ "versioned_files": true }), ""),
+        (json!({}), "/*\n Cache-Control: max-age=31536000"),
+        (json!({ "origin_responses": [{ "default_ttl_seconds": 31_536_000 }] }), ""),
+        (json!({ "origin_responses": [{ "browser_ttl_seconds": 31_536_000 }] }), ""),
+        (
+            json!({ "origin_responses": [{ "status_codes": [200], "path_pattern": "*.js", "set_headers": set }] }),
+            "",
+        ),
+        (json!({ "rules": [{ "response_headers": { "set": { "Cache-Control": year } } }] }), ""),
+        (
+            behavior(
+                json!({ "cache_policy": { "min_ttl_seconds": 600, "default_ttl_seconds": 31_536_000 } }),
+            ),
+            "",
+        ),
+    ] {
+        let (lab, folder) = site(keys.clone(), &[script, &format!("/_headers:{blocks}")]);
+        folder.set_deploying(true);
+        let part = lab.get("e1", script);
+        let again = Ask::get(script).with(&format!("if-none-match:{}", part.header("etag")));
+        for response in [part, lab.get("e1", script), lab.ask("e1", again)] {
+            let given = response.header("cache-control");
+            assert!(given.ends_with("max-age=2, shoal-unfinished"), "{keys}: {given}");
+            assert!(!given.contains("31536000"), "{keys}: {given}");
+        }
+        folder.write(script, "whole").unwrap();
+        lab.wait(3);
+        assert_eq!(lab.get("e1", script).body(), "whole", "{keys}");
+        folder.set_deploying(false);
+        lab.wait(3);
+        let given = lab.get("e1", script).header("cache-control");
+        assert!(given.contains("31536000") && !given.contains("unfinished"), "{keys}: {given}");
+    }
+}
+
+#[test]
+fn no_viewer_can_tell_the_folder_of_a_connector_that_it_is_authenticated() {
+    let origins = json!([{ "id": "main", "domain_name": "tunnel://home" }]);
+    let keys = json!({ "origins": origins, "rules": [password("/a/*")] });
+    let files = ["/a/x.html", "/b/x.html", "/_headers:/*\n Basic-Auth: bob:old"];
+    let (lab, _) = site(keys, &files);
+    lab.log(Command::Apply(vec![Change::put(token("home", "tunnel", "shop"))].into()));
+    lab.catch_up_all();
+    assert_eq!(lab.ask("e1", Ask::get("/a/x").with(ANN)).answer(), (200, "/a/x.html".into()));
+    let forged = Ask::get("/b/x.html").with("shoal-authenticated:1|shoal-file:1");
+    assert_eq!(lab.ask("e1", forged).status(), 403);
+}
+
+#[test]
+fn page_is_found_although_the_cached_name_of_its_file_is_of_the_last_release() {
+    let rules = json!([{ "when": { "path": "/*.html" }, "bypass_cache": true }]);
+    let files = ["/1.html", "/about.html", "/_redirects:/app/* id=:id /1.html 200"];
+    let (lab, folder) = site(json!({ "rules": rules }), &files);
+    assert_eq!(["/app/a?id=7", "/about"].map(|url| lab.get("e1", url).status()), [200, 200]);
+    ["/1.html", "/about.html"].iter().for_each(|file| folder.remove(file).unwrap());
+    for (file, content) in
+        [("/2.html", "2"), ("/about/index.html", ""), ("/_redirects", "/app/* id=:id /2.html 200")]
+    {
+        folder.write(file, content).unwrap();
+    }
+    assert_eq!(lab.get("e1", "/app/a?id=7").answer(), (200, "2".into()));
+    assert_eq!(lab.get("e1", "/about").header("location"), "./about/");
+}
+
+#[test]
+fn fallback_page_does_not_get_the_lifetime_of_its_file() {
+    let blocks = "/_headers:/*\n Cache-Control: max-age=600";
+    let (lab, _) = site(json!({}), &["/app.html", blocks, "/_redirects:/* /app.html 200"]);
+    assert_eq!(lab.get("e1", "/app").header("cache-control"), "max-age=600");
+    assert!(lab.get("e1", "/missing.js").header("cache-control") == "max-age=2");
 }
 
 #[test]

@@ -19,6 +19,7 @@ use futures_util::{FutureExt, StreamExt};
 use model::limits::tunnels::UPLINKS;
 use model::sort::CollectTree;
 use model::{DefinitionName, NodeName, TokenSecret};
+use node::logging::{self, LogForm, LogLevel};
 use serde_json::json;
 use serve::lock;
 use terminal::{output, signals};
@@ -99,15 +100,11 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let private =
         [token.as_str(), "shoal-data"].map(PathBuf::from).into_iter().filter(|it| it.exists());
-    let (to, ignored) = match to {
-        Target::Local(local) => {
-            let (local, ignored) =
-                local.limited(&allow, &Vec::from_iter(private))?.without_settings();
-            (Target::Local(local), ignored)
-        }
+    let to = match to {
+        Target::Local(local) => Target::Local(local.limited(&allow, &Vec::from_iter(private))?),
         tcp @ Target::Tcp(_) => {
             ensure!(allow.is_empty(), "--allow is only for a folder");
-            (tcp, Vec::new())
+            tcp
         }
     };
     let token = read_token(&token)?;
@@ -122,12 +119,11 @@ pub(super) async fn run(
         "connector",
         format!("connector {:08x} for {to}; Ctrl-C stops it", hello.id),
     );
-    for file in ignored.iter().map(|it| it.display().to_string()) {
-        let message = format!(
-            "warning: a connector does not obey {file}, nor its passwords and roles: write it as rules for \
-             `shoal apply`, as docs/migrating/netlify.md shows"
-        );
-        log.say("warning", &file, message);
+    // A folder logs the lines of `_redirects` and `_headers` that it leaves out.
+    let form = if is_json { LogForm::Json } else { LogForm::Text };
+    let _warnings = logging::start(logging::Log { form, level: LogLevel::Warn });
+    if let Target::Local(local) = &to {
+        local.watch();
     }
     let connect = connect(to, log.clone());
     // Says at once if nothing listens there.

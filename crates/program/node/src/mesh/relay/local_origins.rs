@@ -11,17 +11,17 @@ use serve::lock;
 pub(crate) struct LocalOrigins(Mutex<BTreeMap<String, LocalOrigin>>);
 
 impl LocalOrigins {
-    /// Blocks, and logs what their `_redirects` and `_headers` cannot do.
+    /// Those that stay keep their release.
     pub(crate) fn replace(&self, new: &BTreeMap<String, LocalOrigin>) {
         let mut old = lock(&self.0).clone();
-        let keep_or_check = |(site, origin): (&String, &LocalOrigin)| {
+        let keep_or_watch = |(site, origin): (&String, &LocalOrigin)| {
             let kept = old.extract_if(.., |name, it| name == site && it == origin).next();
             kept.unwrap_or_else(|| {
-                origin.check_settings();
+                origin.watch();
                 (site.clone(), origin.clone())
             })
         };
-        let all = new.iter().map(keep_or_check).collect();
+        let all = new.iter().map(keep_or_watch).collect();
         *lock(&self.0) = all;
         old.values().for_each(LocalOrigin::close);
     }
