@@ -72,6 +72,13 @@ first.start()
 Path("dist/new.txt").write_text("after a restart")
 serves(second, "/new.txt", "after a restart")
 
+first.run("folder", "wiki", "./dist", "--domain", "wiki.example")
+first.apply(site("wiki", "local://wiki") + "\nrules = [{ block = true }]")
+Path("dist/guarded.txt").write_text("only for the wiki")
+kit.expect(second.get("/guarded.txt"), 502)
+first.run("delete", "site", "wiki")
+serves(second, "/guarded.txt", "only for the wiki")
+
 server = socketserver.ThreadingUnixStreamServer("app.sock", Application)
 server.daemon_threads = True
 threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -48,6 +48,18 @@ impl State {
         self.distributions.first_site_bypasses_guards
     }
 
+    /// Whether `site` is that of `shoal serve`, answers for all other hosts, and admits strangers.
+    pub fn is_open_first_site(&self, site: &str) -> bool {
+        let first = self.distributions.with_alias("*");
+        site == FIRST_SITE && first.is_some_and(|(_, it)| is_open_first_site(it))
+    }
+
+    /// Whether `site` may keep some viewers from its origins.
+    pub fn has_guards(&self, site: &str) -> bool {
+        let site = site.parse().ok().and_then(|name| self.distribution(&name));
+        site.is_some_and(|it| perhaps_guarded_servers(it).next().is_some())
+    }
+
     /// Whether a site that restricts its viewers has an origin at `server`.
     pub fn is_guarded(&self, server: &Server) -> bool {
         self.distributions.guarded.contains_key(server)

@@ -209,7 +209,12 @@ impl Relay {
         let missing = || {
             format!("{me} has no folder or socket for {site}: run `shoal folder {site} PATH` there")
         };
-        let opened = self.local_origins.get(site).ok_or_else(missing)?.connect().await;
+        let origin = self.local_origins.get(site).ok_or_else(missing)?;
+        let guarding = self.local_origins.clone().guarding_site(site, self.replica.clone());
+        if let Some(other) = guarding() {
+            return Err(format!("the site {other} guards this folder: give {site} a domain"));
+        }
+        let opened = origin.connect_while(Box::new(move || guarding().is_none())).await;
         Ok(Box::new(opened.map_err(|error| format!("{me} cannot open it: {}", error.kind()))?))
     }
 

@@ -1,9 +1,10 @@
 //! This machine's folders and sockets, which a reload replaces.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use folder::LocalOrigin;
+use follow::Replica;
 use serve::lock;
 
 /// By the name of their site.
@@ -28,6 +29,24 @@ impl LocalOrigins {
 
     pub(crate) fn get(&self, site: &str) -> Option<LocalOrigin> {
         lock(&self.0).get(site).cloned()
+    }
+
+    /// Finds, each time that it is called, another site whose guards `site` would bypass, since both
+    /// have one folder or socket.
+    pub(crate) fn guarding_site(
+        self: Arc<Self>,
+        site: &str,
+        replica: Arc<Replica>,
+    ) -> impl Fn() -> Option<String> + Send + use<> {
+        let site = site.to_owned();
+        move || {
+            let state = replica.state();
+            state.is_open_first_site(&site).then_some(())?;
+            let all = lock(&self.0);
+            let path = all.get(&site)?.path();
+            let mut others = all.iter().filter(|(name, it)| **name != site && it.path() == path);
+            others.find(|(name, _)| state.has_guards(name)).map(|(name, _)| name.clone())
+        }
     }
 
     pub(crate) fn sites(&self) -> Vec<String> {
