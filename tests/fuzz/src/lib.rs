@@ -8,6 +8,7 @@ pub mod cloudfront;
 pub mod connection;
 pub mod disk;
 pub mod esi;
+pub mod folder;
 pub mod http1;
 pub mod http3;
 pub mod purge;
@@ -76,6 +77,11 @@ mod tests {
     }
 
     #[test]
+    fn headers_inputs_pass() {
+        replay("headers", crate::folder::check_headers);
+    }
+
+    #[test]
     fn http1_inputs_pass() {
         replay("http1", crate::http1::check);
     }
@@ -88,6 +94,11 @@ mod tests {
     #[test]
     fn purge_inputs_pass() {
         replay("purge", crate::purge::check);
+    }
+
+    #[test]
+    fn redirects_inputs_pass() {
+        replay("redirects", crate::folder::check_redirects);
     }
 
     #[test]

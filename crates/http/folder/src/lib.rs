@@ -4,6 +4,7 @@
 
 mod content;
 mod files;
+pub mod fuzzing;
 mod lookup;
 mod private;
 mod release;

@@ -1,0 +1,5 @@
+//! Runs `fuzz::folder::check_headers` under libFuzzer.
+
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|input| fuzz::folder::check_headers(input));
