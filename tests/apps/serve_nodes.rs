@@ -38,6 +38,12 @@ fn second_folder_takes_one_command_and_its_copy_survives_a_node() {
 }
 
 #[test]
+fn deploys_to_a_folder_leak_nothing_and_are_seen_within_five_seconds() {
+    let seed = std::env::var("SEED").unwrap_or_default();
+    run("folder_deploys", &seed, &["strace", "rsync"]);
+}
+
+#[test]
 fn sites_of_generators_have_no_broken_link() {
     let hugo = script::root().join("target/site-tools/bin/hugo");
     run("generators", "crawl", &[&hugo.display().to_string()]);
