@@ -61,8 +61,7 @@ pub struct CacheRequest {
     pub since: LogPosition,
     /// If set, a response that reflects this position is accepted even if a purge has covered it
     /// since. It is set for viewers after starting over, and for peers at once, since only the
-    /// viewer's own edge starts over. So a viewer waits for two fetches at most, whatever the
-    /// number of tiers.
+    /// viewer's own edge starts over. So the number of tiers adds no fetch to a viewer's wait.
     pub settles_for: Option<LogPosition>,
     pub arrived_at: Moment,
     /// How this node knows that it has missed no purge.

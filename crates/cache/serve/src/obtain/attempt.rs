@@ -12,10 +12,16 @@ use crate::buffer::server_error::ServerError;
 use crate::cache_request::Purpose;
 use crate::failure::{self, CacheError};
 
+/// How often purges may overtake a request before it asks the origin itself. The fill that it joins
+/// may be that of a later request, which purges have overtaken in a higher tier.
+const OVERTAKEN_MAX: usize = 3;
+
 /// All that changes while a request takes its states.
 #[derive(Default)]
 pub(super) struct Attempt {
     restarts: usize,
+    /// Those of them that purges have caused.
+    overtaken: usize,
     /// Reads from a disk since the last restart.
     pub(super) loads: usize,
     /// The entries that previous owners have sent for it.
@@ -118,7 +124,12 @@ impl Attempt {
             RetryReason::Moved => self.moves += 1,
             // Only the viewer's own edge starts over.
             RetryReason::Purged if !purpose.is_for_viewer() => return fail(Failure::Overtaken),
-            RetryReason::Purged | RetryReason::OtherVersion => recovery = Recovery::AcceptNext,
+            RetryReason::Purged => {
+                self.overtaken += 1;
+                let is_starving = self.overtaken >= OVERTAKEN_MAX;
+                recovery = if is_starving { Recovery::BypassCaches } else { Recovery::AcceptNext };
+            }
+            RetryReason::OtherVersion => recovery = Recovery::AcceptNext,
             RetryReason::TooOld => recovery = Recovery::BypassCaches,
             // The next fill is likelier to suit. If it does not either, requests would queue.
             RetryReason::NotShared if !self.has_waited_in_vain => self.has_waited_in_vain = true,

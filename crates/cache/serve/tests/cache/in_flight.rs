@@ -276,3 +276,16 @@ fn what_waits_for_its_viewer_is_called_back_however_small_it_is() {
         assert_eq!(lab.world("e1").flights.running(), 0);
     }
 }
+
+#[test]
+fn viewer_whom_purges_overtake_three_times_gets_the_origins_response() {
+    let lab = Lab::three_tiers();
+    lab.origin.on("/a", Reply::new("cache-control:max-age=600", "page"));
+    for _ in 0..model::limits::RESTARTS_MAX {
+        let overtaken = wire::exchange::Answer::Failed(wire::exchange::Failure::Overtaken);
+        lab.wires.spoil("r1", lab::Fault::Says(overtaken, ""));
+    }
+    assert_eq!(lab.get("e1", "/a").answer(), (200, "page".into()));
+    assert_eq!(lab.wires.asked_by("e1"), ["r1"; 3]);
+    assert_eq!(lab.origin.askers(), ["e1"]);
+}

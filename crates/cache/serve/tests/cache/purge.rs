@@ -190,17 +190,18 @@ fn an_old_answer_from_a_peer_is_rejected_on_arrival_and_asked_again() {
 }
 
 #[test]
-fn a_mesh_that_only_has_old_answers_is_told_to_come_back_later() {
+fn an_edge_whose_mesh_only_has_old_answers_asks_the_origin() {
     let lab = Lab::three_tiers();
+    lab.origin.on("/a", Reply::new(FRESH, "new"));
     let old = lab.world("e1").ledger.state().applied();
     lab.purge("/a");
     for _ in 0..100 {
         lab.wires.spoil("r1", Fault::Says(head(FRESH, old, 3), "old"));
     }
     let viewer = lab.get("e1", "/a");
-    assert_eq!(viewer.status(), 503);
+    assert_eq!(viewer.answer(), (200, "new".into()));
     assert!(lab.wires.asked().len() <= 2 * model::limits::RESTARTS_MAX, "it gives up");
-    assert!(!lab.is_stored_anywhere("/a"));
+    assert_eq!(lab.origin.askers(), ["e1"]);
 }
 
 #[test]
