@@ -303,8 +303,6 @@ pub const COMPARISON_WAIT: Duration = Duration::from_secs(5);
 /// How long a response to a request with a cookie waits to be compared, and how long its URL is not
 /// compared again after a difference.
 pub const COOKIE_COMPARISON_MEMORY: Duration = Duration::from_secs(600);
-/// How long a node that cannot connect to an origin passes requests through a shield instead.
-pub const RELAY_MEMORY: Duration = Duration::from_secs(60 * 60);
 /// How long a request of a site with `freshness = "confirm"` waits for the voters: a few
 /// round trips across the world.
 pub const CONFIRM: Duration = Duration::from_secs(1);

@@ -160,9 +160,9 @@ pub trait Peers: Send + Sync {
     fn is_relay_open(&self, _to: &NodeName) -> bool {
         false
     }
-    /// Sends an encoded `RelayRequest` to `to`; `None` if that is not possible without waiting.
-    fn relay(&self, _to: &NodeName, _request: Bytes) -> Option<RelayFrames> {
-        None
+    /// Sends an encoded `RelayRequest` to `to`, once that connection is open.
+    fn relay(&self, to: &NodeName, _request: Bytes) -> RelayFrames {
+        Box::pin(futures_util::stream::iter([Err(PeerError::Unreachable(to.to_string()))]))
     }
 }
 

@@ -5,7 +5,7 @@
 mod outgoing;
 pub(crate) mod shields;
 mod response;
-mod signing;
+pub(crate) mod signing;
 mod mesh_limit;
 mod turn;
 mod ways;
@@ -51,7 +51,7 @@ pub use outgoing::{Outgoing, passage};
 pub(crate) use outgoing::{via, via_text};
 pub use response::Changes;
 pub(crate) use unsent::was_not_sent;
-pub(crate) use ways::may_relay_for;
+pub(crate) use ways::names_shields;
 
 /// What a fill has of the response already.
 #[derive(Clone, Copy)]

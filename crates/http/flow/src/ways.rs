@@ -1,9 +1,11 @@
 //! The way of passes and writes to one origin: direct, or through a *relay*, a shield near the origin.
 //!
 //! A direct request pays for its handshakes across the whole distance, unless a connection is open.
-//! A relayed one crosses it once, on the mesh's connection. The origin's own time is never compared.
+//! A relayed read crosses it once, on the mesh's connection. A write crosses it twice, since it cannot
+//! be repeated: the relay first confirms that it lives. The origin's own time is never compared.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::slice;
 use std::time::Duration;
 
 use model::{Moment, NodeName};
@@ -33,6 +35,35 @@ pub const LONG_BYTES: u64 = 1024 * 1024;
 pub const LONG_TIME: Duration = Duration::from_secs(10);
 /// The groups of paths with long responses that are remembered. With more, all stay direct.
 const LONG_PATHS_MAX: usize = 64;
+
+/// How long after a write steady traffic stays direct, so that the next one finds a connection open.
+const WRITES_EXPECTED_FOR: Duration = Duration::from_secs(10 * 60);
+
+/// How a request reaches the origin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Way {
+    /// From this node.
+    Direct,
+    /// Through one of the origin's shields, however long that takes.
+    AnyShield,
+    /// Through this relay.
+    Relay(NodeName),
+    /// Through this relay, once it has confirmed that it lives.
+    ConfirmedRelay(NodeName),
+}
+
+/// What decides the way of one request.
+#[derive(Clone, Copy, Debug)]
+pub struct PassedRequest<'a> {
+    /// Whether it may be sent twice.
+    pub is_read: bool,
+    /// Whether the site names the origin's shields, or this node has no share of `requests_max`.
+    pub needs_shield: bool,
+    /// Its group of paths; `None` if speed is no reason to relay it.
+    pub paths: Option<u64>,
+    /// The origin's `via`.
+    pub via: &'a [NodeName],
+}
 
 /// The RTTs to the origin in one measurement.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +100,7 @@ pub struct Ways {
     resumed_at: Moment,
     /// The share of recent requests that came while a direct connection would have been open.
     warm_share: f64,
+    writes_expected_until: Moment,
     direct_until: Moment,
     /// The same for groups of paths, by their hashes.
     long_paths: BTreeMap<u64, Moment>,
@@ -172,38 +204,78 @@ impl Ways {
     }
 
     /// Whether this group of `paths` has lately had such a response.
-    pub fn is_long(&self, now: Moment, paths: u64) -> bool {
+    fn is_long(&self, now: Moment, paths: u64) -> bool {
         self.long_paths.get(&paths).is_some_and(|until| now < *until)
     }
 
-    /// Whether [`Ways::choose`] may return a relay.
+    /// Whether a relay may be faster.
     pub fn has_relay(&self) -> bool {
         self.relay.is_some()
     }
 
-    /// The relay for a request that is sent `now`; `None` for the direct way.
-    pub fn choose(&mut self, now: Moment, connections: Connections) -> Option<&NodeName> {
+    /// The way of a `request` that is sent `now`.
+    pub fn choose(&mut self, now: Moment, connections: Connections, request: PassedRequest) -> Way {
+        self.note_request(now, connections, request.is_read);
+        if now < self.direct_until {
+            return Way::Direct;
+        }
+        if request.is_read && request.needs_shield {
+            return Way::AnyShield;
+        }
+        let is_short = request.paths.is_some_and(|paths| !self.is_long(now, paths));
+        let Some(relay) = &mut self.relay else { return Way::Direct };
+        let link = relay.link_time();
+        relay.reconsider(link, connections, self.warm_share);
+        if !relay.is_chosen || !is_short {
+            return Way::Direct;
+        }
+        // Without this node, the direct way would fail too.
+        if request.via == slice::from_ref(&relay.node) {
+            return Way::Relay(relay.node.clone());
+        }
+        // A relayed write would take twice as long as one on a connection that reads keep open.
+        if self.warm_share > 0.5 && now < self.writes_expected_until {
+            return Way::Direct;
+        }
+        if request.is_read {
+            return Way::Relay(relay.node.clone());
+        }
+        match relay.rtts.iter().all(|rtts| rtts.may_favor_relay(link * 2, connections)) {
+            true => Way::ConfirmedRelay(relay.node.clone()),
+            false => Way::Direct,
+        }
+    }
+
+    fn note_request(&mut self, now: Moment, connections: Connections, is_read: bool) {
         let pause = self.last_request.replace(now).map(|last| now.since(last));
         if pause.is_none_or(|pause| pause >= connections.keepalive) {
             self.resumed_at = now;
         }
         let is_warm = now.since(self.resumed_at) >= BURST;
         self.warm_share += (f64::from(is_warm) - self.warm_share) * LAST_REQUEST_WEIGHT;
-        let relay = self.relay.as_mut().filter(|_| self.direct_until <= now)?;
-        let mut link_times = Vec::from(relay.link_times.clone());
+        if !is_read {
+            self.writes_expected_until = now.plus(WRITES_EXPECTED_FOR);
+        }
+    }
+}
+
+impl Relay {
+    fn link_time(&self) -> Duration {
+        let mut link_times = Vec::from(self.link_times.clone());
         link_times.sort();
-        let link = link_times[LINK_SAMPLES / 2];
-        let was_chosen = relay.is_chosen;
-        // The share is a guess, since an origin may close its connections sooner. So it only keeps
-        // requests from a relay that would cost them time.
-        relay.is_chosen = relay.rtts.into_iter().all(|rtts| {
-            let [direct, relayed] = rtts.costs(link, connections, 1.0 - self.warm_share);
-            match was_chosen {
+        link_times[LINK_SAMPLES / 2]
+    }
+
+    /// `warm_share` is a guess, since an origin may close its connections sooner. So it only keeps
+    /// requests from a relay that would cost them time.
+    fn reconsider(&mut self, link: Duration, connections: Connections, warm_share: f64) {
+        self.is_chosen = self.rtts.into_iter().all(|rtts| {
+            let [direct, relayed] = rtts.costs(link, connections, 1.0 - warm_share);
+            match self.is_chosen {
                 true => !is_much_faster(direct, relayed),
                 false => rtts.may_favor_relay(link, connections) && is_no_slower(relayed, direct),
             }
         });
-        relay.is_chosen.then_some(&relay.node)
     }
 }
 
@@ -221,6 +293,20 @@ mod tests {
         is_indirect: false,
         keepalive: Duration::from_secs(5),
     };
+
+    const READ: PassedRequest =
+        PassedRequest { is_read: true, needs_shield: false, paths: Some(0), via: &[] };
+    const WRITE: PassedRequest = PassedRequest { is_read: false, ..READ };
+
+    impl Ways {
+        fn read(&mut self, now: Moment, connections: Connections) -> Option<NodeName> {
+            match self.choose(now, connections, READ) {
+                Way::Relay(node) => Some(node),
+                Way::Direct => None,
+                other => panic!("{other:?} for a read"),
+            }
+        }
+    }
 
     fn ms(number: u64) -> Duration {
         Duration::from_millis(number)
@@ -254,31 +340,66 @@ mod tests {
             (10, [90; 3], 85, false),
         ] {
             let mut ways = measured(link, direct, relay);
-            assert_eq!(ways.choose(at(1), TLS).is_some(), is_relayed, "{link} {direct:?} {relay}");
+            assert_eq!(ways.read(at(1), TLS).is_some(), is_relayed, "{link} {direct:?} {relay}");
         }
     }
 
     #[test]
     fn detour_is_left_once_requests_would_keep_a_connection_open() {
         let mut ways = measured(120, [70; 3], 1);
-        assert!((1..20).all(|number| ways.choose(at(6 * number), TLS).is_some()));
-        let relayed = (200..250).filter(|second| ways.choose(at(*second), TLS).is_some());
+        assert!((1..20).all(|number| ways.read(at(6 * number), TLS).is_some()));
+        let relayed = (200..250).filter(|second| ways.read(at(*second), TLS).is_some());
         assert!((2..20).contains(&relayed.count()));
     }
 
     #[test]
     fn relay_on_the_way_stays_under_steady_traffic_and_bursts() {
         let mut steady = measured(92, [90; 3], 1);
-        assert!((1..200).all(|second| steady.choose(at(second), TLS).is_some()));
+        assert!((1..200).all(|second| steady.read(at(second), TLS).is_some()));
         let mut bursts = measured(150, [90; 3], 1);
-        assert!((0..200).all(|number| bursts.choose(at(1 + number / 10 * 7), TLS).is_some()));
+        assert!((0..200).all(|number| bursts.read(at(1 + number / 10 * 7), TLS).is_some()));
     }
 
     #[test]
     fn relay_replaces_a_connection_through_a_via_unless_it_is_slower() {
         let via = Connections { direct_handshakes: 0, is_indirect: true, ..TLS };
-        let is_relayed = |link| measured(link, [90; 3], 0).choose(at(1), via).is_some();
+        let is_relayed = |link| measured(link, [90; 3], 0).read(at(1), via).is_some();
         assert!(is_relayed(91) && !is_relayed(110));
+    }
+
+    #[test]
+    fn write_is_relayed_only_if_that_is_faster_with_the_confirmation() {
+        let plain = Connections { direct_handshakes: 1, relay_handshakes: 1, ..TLS };
+        let write = |connections| measured(90, [90; 3], 1).choose(at(1), connections, WRITE);
+        assert_eq!(write(TLS), Way::ConfirmedRelay(shield()));
+        assert_eq!(write(plain), Way::Direct);
+    }
+
+    #[test]
+    fn write_needs_no_confirmation_from_the_only_node_of_its_via() {
+        let connections = Connections { direct_handshakes: 0, is_indirect: true, ..TLS };
+        let write = |via: &[NodeName]| {
+            measured(90, [90; 3], 0).choose(at(1), connections, PassedRequest { via, ..WRITE })
+        };
+        assert_eq!(write(&[shield()]), Way::Relay(shield()));
+        assert_eq!(write(&[shield(), "s2".parse().unwrap()]), Way::Direct);
+    }
+
+    #[test]
+    fn steady_traffic_stays_direct_for_ten_minutes_after_a_write() {
+        let mut ways = measured(90, [90; 3], 1);
+        assert!((1..20).all(|second| ways.read(at(second), TLS).is_some()));
+        assert_eq!(ways.choose(at(20), TLS, WRITE), Way::Direct);
+        assert!((21..620).all(|second| ways.read(at(second), TLS).is_none()));
+        assert!(ways.read(at(620), TLS).is_some());
+    }
+
+    #[test]
+    fn read_that_needs_a_shield_takes_one_at_any_distance() {
+        let way = |request| {
+            Ways::default().choose(at(1), TLS, PassedRequest { needs_shield: true, ..request })
+        };
+        assert_eq!([way(READ), way(WRITE)], [Way::AnyShield, Way::Direct]);
     }
 
     #[test]
@@ -289,14 +410,14 @@ mod tests {
             ways.is_long(at(3_600), 7) && !ways.is_long(at(3_601), 7) && !ways.is_long(at(2), 8)
         );
         (100..200).for_each(|paths| ways.note_long(at(2), paths));
-        assert_eq!(ways.choose(at(10), TLS), None);
+        assert_eq!(ways.read(at(10), TLS), None);
     }
 
     #[test]
     fn slow_link_is_left_until_the_next_measurement() {
         let mut ways = measured(90, [90; 3], 1);
         for (second, is_relayed) in [(10, true), (20, true), (30, true), (40, false)] {
-            assert_eq!(ways.choose(at(second), TLS).is_some(), is_relayed, "{second}");
+            assert_eq!(ways.read(at(second), TLS).is_some(), is_relayed, "{second}");
             ways.note_link_time(ms(900));
         }
         assert!(!ways.review(at(299), Some(&shield())));
@@ -319,9 +440,9 @@ mod tests {
         ];
         for event in events {
             let mut ways = measured(90, [90; 3], 1);
-            assert_eq!(ways.choose(at(1), TLS), Some(&shield()));
+            assert_eq!(ways.read(at(1), TLS), Some(shield()));
             event(&mut ways);
-            assert_eq!(ways.choose(at(10), TLS), None);
+            assert_eq!(ways.read(at(10), TLS), None);
         }
     }
 }

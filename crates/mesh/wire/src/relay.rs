@@ -41,7 +41,7 @@ pub enum RelayFrame {
     Interim(StatusCode, HeaderMap),
     /// The origin has not got the request, so it may take another way.
     NotSent,
-    /// The origin may have got it, but has not responded, for this cause.
+    /// The origin has not responded, for this cause.
     Failed(RelayFailure, String),
     /// The head of the final response.
     Head(RelayHead),
@@ -62,8 +62,12 @@ pub enum RelayFailure {
     LargeHead,
     /// There was no head in time.
     TimedOut,
-    /// The relay has no connection left for the request, or for its event stream.
+    /// The relay has no connection or share of `requests_max` left for the request.
     Full,
+    /// The origin has refused the connection for a read. A write gets [`RelayFrame::NotSent`].
+    Refused,
+    /// The same if there was no connection in time.
+    ConnectTimeout,
 }
 
 /// The head of a final response.

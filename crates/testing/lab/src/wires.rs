@@ -32,6 +32,8 @@ pub struct Wires {
     pub transfers: Mutex<Vec<(String, transfer::Request)>>,
     /// The nodes that leave these unanswered, and to which no request can be relayed.
     pub stalled: Mutex<Vec<String>>,
+    /// The nodes that answer no relayed request, although their connection still counts as open.
+    pub crashed: Mutex<Vec<String>>,
     /// How long each asker would wait for the head.
     pub timeouts: Mutex<Vec<Duration>>,
     /// What an exchange between two regions takes.
@@ -154,19 +156,25 @@ impl ports::Peers for End {
         self.wires.upgrade().is_some_and(|it| !it.stalled.lock().unwrap().contains(&to.to_string()))
     }
 
-    /// With [`Fault::Broken`], the origin gets the request.
-    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
-        let wires = self.wires.upgrade().filter(|_| self.is_relay_open(to))?;
+    /// With [`Fault::Broken`], the origin gets the request. A confirmation meets no fault.
+    fn relay(&self, to: &NodeName, request: Bytes) -> RelayFrames {
+        let refused = || stream::iter([Err(PeerError::Unreachable("stopping".into()))]).boxed();
+        let Some(wires) = self.wires.upgrade().filter(|_| self.is_relay_open(to)) else {
+            return refused();
+        };
+        if wires.crashed.lock().unwrap().contains(&to.to_string()) {
+            return stream::pending().boxed();
+        }
         let world = wires.worlds.lock().unwrap()[to].clone();
+        let fault =
+            if request.is_empty() { None } else { wires.note(&self.from, to, Tier::Shield) };
         let frames = serve::relay::answer(world, request);
-        Some(match wires.note(&self.from, to, Tier::Shield) {
+        match fault {
             None => frames.map(|frame| Ok((frame, Duration::ZERO))).boxed(),
-            Some(Fault::Unreachable) => {
-                stream::iter([Err(PeerError::Unreachable("stopping".into()))]).boxed()
-            }
+            Some(Fault::Unreachable) => refused(),
             Some(Fault::Broken) => frames.map(|_| Err(PeerError::Broken("reset".into()))).boxed(),
             Some(other) => panic!("{other:?} is no fault of a relayed request"),
-        })
+        }
     }
 
     fn transfer(

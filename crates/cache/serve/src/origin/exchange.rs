@@ -48,19 +48,23 @@ pub(crate) async fn with(
     let permit = permit.inspect_err(|error| report(Err(error)))?;
     let party = outgoing.party;
     let demand = outgoing.demand.take();
-    let place = match world.limit(site, origin) {
+    let limit = world.limit(site, origin);
+    let has_share = limit.as_ref().is_none_or(|limit| limit.has_share(world.host.now()));
+    let tls = outgoing.uses_tls(origin);
+    let health = world.health.of(site, origin, tls);
+    let relay = ways::choose(world, resolved, (origin, has_share), &health, &outgoing);
+    // `requests_max` counts at the node that connects. A relay of 0.6 leaves that to this one.
+    let is_counted_here = relay.is_none() || has_share && !world.all_speak::<8>();
+    let mut place = match limit.clone().filter(|_| is_counted_here) {
         Some(limit) => Some(Box::pin(limit.take(&world.host, party, demand.clone())).await?),
         None => None,
     };
-    let tls = outgoing.uses_tls(origin);
-    let health = world.health.of(site, origin, tls);
     let turn = match demand.filter(|_| origin.adaptive_concurrency) {
         Some(demand) => {
             Some(Turn::take(world, resolved, (origin, tls), &health, party, demand).await?)
         }
         None => None,
     };
-    let relay = ways::choose(world, resolved, origin, &health, &outgoing);
     let occasion = outgoing.occasion;
     let changes = Changes::of(&outgoing, origin, resolved);
     let original_head = outgoing.original_head.clone();
@@ -81,10 +85,19 @@ pub(crate) async fn with(
     }
     let sent = health.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = health.begin();
-    let answered = match (confined, relay) {
-        (Ok(()), None) => world.origins.fetch(permit, request).await,
-        (Ok(()), Some(relay)) => Box::pin(relay.fetch(world, permit, request)).await,
-        (Err(error), _) => Err(error),
+    let decided = match (confined, relay) {
+        (Ok(()), None) => None,
+        (Ok(()), Some(relay)) => Box::pin(relay.fetch(world, &mut request)).await,
+        (Err(error), _) => Some(Err(error)),
+    };
+    let answered = match decided {
+        Some(answered) => answered,
+        None => {
+            if let Some(limit) = limit.filter(|_| !is_counted_here) {
+                place = Some(Box::pin(limit.take(&world.host, party, None)).await?);
+            }
+            world.origins.fetch(permit, request).await
+        }
     };
     report(answered.as_ref().map(|answer| answer.status));
     let now = world.host.now();

@@ -1,20 +1,22 @@
 //! Sends a pass or a write through a relay, and reads its response.
 //!
-//! The request goes the direct way after all if the relay has certainly not sent it, or if it only
-//! reads. A write that may have arrived takes no second way.
+//! The request takes the next way if the relay has certainly not sent it, or if it only reads. A
+//! write that may have arrived takes no second way.
 
 use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use flow::ways::{LONG_BYTES, LONG_TIME};
+use bytes::Bytes;
+use flow::ways::{LONG_BYTES, LONG_TIME, Way};
 use futures_util::future::{Either, select};
 use futures_util::{StreamExt, stream};
 use http::header::CONTENT_TYPE;
 use model::limits::PULSE_AFTER;
 use model::{Moment, NodeName};
 use ports::{
-    Body, BodyError, Chunk, Host, OriginAnswer, OriginError, OriginRequest, PeerError, RelayFrames,
+    Body, BodyError, Chunk, Host, Interim, OriginAnswer, OriginError, OriginRequest, PeerError,
+    RelayFrames,
 };
 use wire::origins::OriginAddress;
 use wire::relay::{RelayFailure, RelayFrame, RelayHead, RelayRequest};
@@ -22,14 +24,15 @@ use wire::relay::{RelayFailure, RelayFrame, RelayHead, RelayRequest};
 use crate::origin::unsent;
 use crate::world::World;
 use crate::world::health::{OriginHealth, lock};
-use crate::world::permit::OriginPermit;
 
 /// The start of a body whose time counts as the link's: as much as a page has.
 const TIMED_BYTES: u64 = 128 * 1024;
 
 /// The relay of one request.
 pub(super) struct Relay {
-    pub(super) node: NodeName,
+    pub(super) way: Way,
+    /// The shields that are tried, in their order.
+    pub(super) nodes: Vec<NodeName>,
     pub(super) origin: OriginAddress,
     pub(super) health: Arc<OriginHealth>,
     /// The request's group of paths.
@@ -44,33 +47,47 @@ enum RelayError {
     NotSent,
     /// The relay has failed, and the origin may have got it.
     Lost(OriginError),
+    /// The relay cannot connect to the origin.
+    Unconnected(OriginError),
     /// The origin has failed.
     Origin(OriginError),
 }
 
 impl Relay {
-    /// The origin's response to `request`.
+    /// The origin's response to `request`; `None` if this node is to send it after all.
     pub(super) async fn fetch(
         self: Box<Self>,
         world: &World,
-        permit: OriginPermit<'_>,
-        mut request: OriginRequest,
-    ) -> Result<OriginAnswer, OriginError> {
-        unsent::buffer(&mut request.body).await?;
-        let frames =
-            self.message(&request).and_then(|it| world.peers.relay(&self.node, it.encode()));
-        let Some(frames) = frames else { return world.origins.fetch(permit, request).await };
-        let error = match self.response(world, frames, &request).await {
-            Ok(answer) => return Ok(answer),
-            Err(RelayError::Origin(error)) => return Err(error),
-            Err(RelayError::Lost(error)) if !self.may_repeat => Some(error),
-            Err(RelayError::Lost(_) | RelayError::NotSent) => None,
-        };
-        lock(&self.health.ways).note_failed(world.host.now());
-        match error {
-            Some(error) => Err(error),
-            None => world.origins.fetch(permit, request).await,
+        request: &mut OriginRequest,
+    ) -> Option<Result<OriginAnswer, OriginError>> {
+        if let Err(error) = unsent::buffer(&mut request.body).await {
+            return Some(Err(error));
         }
+        let message = self.message(request)?.encode();
+        let interim = request.interim.clone();
+        for node in &self.nodes {
+            let is_alive =
+                !matches!(self.way, Way::ConfirmedRelay(_)) || confirms(world, node).await;
+            let response = match is_alive {
+                true => self.response(world, node, message.clone(), interim.as_ref()).await,
+                false => Err(RelayError::NotSent),
+            };
+            let error = match response {
+                Ok(answer) => return Some(Ok(answer)),
+                Err(RelayError::Origin(error)) => return Some(Err(error)),
+                // Each further way would multiply the attempts at an origin that is down.
+                Err(RelayError::Unconnected(error)) if self.way == Way::AnyShield => {
+                    return Some(Err(error));
+                }
+                Err(RelayError::Lost(error)) if !self.may_repeat => Some(error),
+                Err(RelayError::Lost(_) | RelayError::NotSent | RelayError::Unconnected(_)) => None,
+            };
+            lock(&self.health.ways).note_failed(world.host.now());
+            if let Some(error) = error {
+                return Some(Err(error));
+            }
+        }
+        None
     }
 
     /// `None` if the body has trailers.
@@ -92,63 +109,73 @@ impl Relay {
         })
     }
 
-    fn response<'a>(
-        &'a self,
-        world: &'a World,
-        mut frames: RelayFrames,
-        request: &OriginRequest,
-    ) -> impl Future<Output = Result<OriginAnswer, RelayError>> + use<'a> {
-        let interim = request.interim.clone();
-        async move {
-            let began = world.host.now();
-            let mut silence = pin!(self.silence(world));
-            let RelayHead { status, headers, body_bytes, origin_time } = loop {
-                let frame = match select(pin!(next(&mut frames)), &mut silence).await {
-                    Either::Left((frame, _)) => frame?.0,
-                    Either::Right(_) => return Err(RelayError::lost("it is silent")),
-                };
-                match frame {
-                    RelayFrame::Head(head) => break head,
-                    RelayFrame::Interim(status, headers) => {
-                        interim.iter().for_each(|interim| interim(status, headers.clone()));
-                    }
-                    RelayFrame::NotSent => return Err(RelayError::NotSent),
-                    RelayFrame::Failed(failure, cause) => {
-                        return Err(RelayError::of(failure, format!("at {}, {cause}", self.node)));
-                    }
-                    RelayFrame::Data(_) | RelayFrame::Trailers(_) | RelayFrame::End => {
-                        return Err(RelayError::lost("a body without a head"));
-                    }
+    async fn response(
+        &self,
+        world: &World,
+        node: &NodeName,
+        message: Bytes,
+        interim: Option<&Interim>,
+    ) -> Result<OriginAnswer, RelayError> {
+        let began = world.host.now();
+        let mut frames = world.peers.relay(node, message);
+        let mut silence = pin!(match self.may_repeat {
+            true => Either::Left(silence(world, node)),
+            false => Either::Right(std::future::pending()),
+        });
+        let RelayHead { status, headers, body_bytes, origin_time } = loop {
+            let frame = match select(pin!(next(&mut frames)), &mut silence).await {
+                Either::Left((frame, _)) => frame?.0,
+                Either::Right(_) => return Err(RelayError::lost("it is silent")),
+            };
+            match frame {
+                RelayFrame::Head(head) => break head,
+                RelayFrame::Interim(status, headers) => {
+                    interim.iter().for_each(|interim| interim(status, headers.clone()));
                 }
-            };
-            if let Some(slot) = &self.relayed_by {
-                slot.get_or_init(|| self.node.clone());
+                RelayFrame::NotSent => return Err(RelayError::NotSent),
+                RelayFrame::Failed(failure, cause) => {
+                    return Err(RelayError::of(failure, format!("at {node}, {cause}")));
+                }
+                RelayFrame::Data(_) | RelayFrame::Trailers(_) | RelayFrame::End => {
+                    return Err(RelayError::lost("a body without a head"));
+                }
             }
-            let is_stream = headers
-                .get(CONTENT_TYPE)
-                .is_some_and(|it| it.as_bytes().starts_with(b"text/event-stream"));
-            if is_stream || body_bytes.is_some_and(|bytes| bytes >= LONG_BYTES) {
-                lock(&self.health.ways).note_long(world.host.now(), self.paths);
-            }
-            let reader = BodyReader {
-                frames,
-                host: world.host.clone(),
-                health: self.health.clone(),
-                paths: self.paths,
-                began,
-                link_time: world.host.now().since(began).saturating_sub(origin_time),
-                bytes: 0,
-            };
-            Ok(OriginAnswer { status, headers, body: reader.into_body(body_bytes) })
+        };
+        if let Some(slot) = &self.relayed_by {
+            slot.get_or_init(|| node.clone());
         }
+        let is_stream = headers
+            .get(CONTENT_TYPE)
+            .is_some_and(|it| it.as_bytes().starts_with(b"text/event-stream"));
+        if is_stream || body_bytes.is_some_and(|bytes| bytes >= LONG_BYTES) {
+            lock(&self.health.ways).note_long(world.host.now(), self.paths);
+        }
+        let reader = BodyReader {
+            frames,
+            host: world.host.clone(),
+            health: self.health.clone(),
+            paths: self.paths,
+            began,
+            link_time: world.host.now().since(began).saturating_sub(origin_time),
+            bytes: 0,
+        };
+        Ok(OriginAnswer { status, headers, body: reader.into_body(body_bytes) })
     }
+}
 
-    /// Ends when a request that may be repeated should not wait for its relay any longer.
-    async fn silence(&self, world: &World) {
-        if !self.may_repeat {
-            return std::future::pending().await;
-        }
-        while world.peers.is_relay_open(&self.node) {
+/// Whether `node` lives and takes requests. Such a relay answers an empty message at once.
+async fn confirms(world: &World, node: &NodeName) -> bool {
+    let mut frames = world.peers.relay(node, Bytes::new());
+    matches!(
+        select(frames.next(), pin!(silence(world, node))).await,
+        Either::Left((Some(Ok(_)), _))
+    )
+}
+
+/// Ends when packets no longer arrive from `node`. Opening the connection has its own timeout.
+async fn silence(world: &World, node: &NodeName) {
+    for is_open in [false, true] {
+        while world.peers.is_relay_open(node) == is_open {
             world.host.tick(PULSE_AFTER).await;
         }
     }
@@ -178,6 +205,10 @@ impl RelayError {
             RelayFailure::Unusable => RelayError::Origin(OriginError::Unusable(cause)),
             RelayFailure::LargeHead => RelayError::Origin(OriginError::LargeHead(cause)),
             RelayFailure::TimedOut => RelayError::Origin(OriginError::TimedOut(cause)),
+            RelayFailure::Refused => RelayError::Unconnected(OriginError::Unreachable(cause)),
+            RelayFailure::ConnectTimeout => {
+                RelayError::Unconnected(OriginError::Unconnected(cause))
+            }
             RelayFailure::Full => RelayError::Lost(OriginError::Overloaded),
         }
     }

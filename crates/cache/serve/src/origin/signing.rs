@@ -7,11 +7,11 @@
 use std::slice;
 
 use http::header::{CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
-use http::{HeaderMap, StatusCode};
+use http::{HeaderMap, Method, StatusCode};
 use model::behavior::Methods;
 use model::policy::Names;
 use model::policy::origin_request::ForwardedQueries;
-use model::{Authority, CacheBehavior, Origin, Wildcard, percent};
+use model::{Authority, CacheBehavior, Distribution, Origin, Wildcard, percent};
 use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 
@@ -24,8 +24,8 @@ const SOURCES: [&str; 2] = ["x-amz-copy-source", "x-amz-rename-source"];
 const OF_LISTINGS: [&str; 3] = ["list-type", "prefix", "delimiter"];
 
 /// What a viewer's request asks of an origin.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Operation {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Operation {
     /// What the site offers.
     Allowed,
     /// An object, or else the store's API: `/a` is a bucket at a path-style endpoint. Only the
@@ -38,7 +38,7 @@ pub(super) enum Operation {
 impl Operation {
     /// `answer`, unless it is one of the store's API. That has XML or JSON without the validators
     /// which every object has.
-    pub(super) fn screen(self, answer: OriginAnswer) -> OriginAnswer {
+    pub(crate) fn screen(self, answer: OriginAnswer) -> OriginAnswer {
         let headers = &answer.headers;
         let is_of_api = || {
             let media_type = headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok());
@@ -123,6 +123,28 @@ pub(super) fn confine(
     };
     let host = &request.host;
     Err(OriginError::Misnamed(format!("a request for {host} is not signed, since {problem}")))
+}
+
+/// What another node's `request` asks of `origin`; `None` if this node must not sign it. It signs the
+/// reads that a behavior of `site` could have made.
+pub(crate) fn check_relayed(
+    site: &Distribution,
+    origin: &Origin,
+    request: &OriginRequest,
+) -> Option<Operation> {
+    if origin.access.is_none() {
+        return Some(Operation::Allowed);
+    }
+    let is_read = [Method::GET, Method::HEAD].contains(&request.method);
+    let is_confined =
+        !names_source(origin, &request.target) && grants(origin, origin, &request.host, request);
+    let operations = site.behaviors().filter_map(|(_, behavior)| {
+        site.origins_of(behavior).find(|it| it.id == origin.id)?;
+        let mut target = request.target.clone();
+        let operation = narrow(behavior, origin, &mut target);
+        (target == request.target).then_some(operation)
+    });
+    operations.min().filter(|it| is_read && is_confined && *it != Operation::Refused)
 }
 
 /// Whether the configured origin `granted` covers `request`, which goes to `origin`.

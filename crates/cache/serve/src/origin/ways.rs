@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flow::nearest::NOTICEABLE;
-use flow::ways::{Connections, MEASUREMENTS, OriginRtts};
+use flow::ways::{Connections, MEASUREMENTS, OriginRtts, PassedRequest, Way};
 use futures_util::FutureExt;
 use futures_util::future::join;
 use model::limits::origins::REPLAY_BYTES_MAX;
+use model::origin::ShieldChoice;
 use model::{CacheKey, NodeName, Origin, Path};
 use ports::resolved::Resolved;
 use ports::{Host, Peers, authenticates_connection};
@@ -20,17 +21,18 @@ use crate::world::World;
 use crate::world::health::adaptive::extension;
 use crate::world::health::{OriginHealth, lock};
 
-/// The relay for `outgoing`; `None` if this node sends it itself.
+/// The relay for `outgoing`; `None` if this node sends it itself. `has_share` is of `requests_max`.
 pub(super) fn choose(
     world: &World,
     resolved: &Resolved,
-    origin: &Origin,
+    (origin, has_share): (&Origin, bool),
     health: &Arc<OriginHealth>,
     outgoing: &Outgoing,
 ) -> Option<Box<Relay>> {
     if !outgoing.may_be_relayed {
         return None;
     }
+    let shielded = world.shielded_origin(resolved)?;
     let now = world.host.now();
     let tls = outgoing.uses_tls(origin);
     let connections = Connections {
@@ -59,30 +61,45 @@ pub(super) fn choose(
             world.host.spawn(survey.run(health.clone()).boxed());
         }
     }
-    let node = ways.choose(now, connections)?.clone();
-    let paths = group_of(&resolved.requested_url.path);
-    if ways.is_long(now, paths) {
-        return None;
-    }
+    let path = &resolved.requested_url.path;
+    let may_be_faster = ways.has_relay() && may_relay_for(origin) && is_short(origin, outgoing);
+    let request = PassedRequest {
+        is_read: outgoing.may_be_repeated(),
+        needs_shield: !has_share || names_shields(shielded),
+        paths: may_be_faster.then(|| group_of(path)),
+        via: &origin.via,
+    };
+    let way = ways.choose(now, connections, request);
     drop(ways);
+    let nodes = match &way {
+        Way::Direct => return None,
+        Way::AnyShield => {
+            shields::relays(world, shielded, &CacheKey::of(&[path.as_str().as_bytes()]))
+        }
+        Way::Relay(node) | Way::ConfirmedRelay(node) => {
+            world.peers.is_relay_open(node).then(|| vec![node.clone()])?
+        }
+    };
     let site = &resolved.distribution;
     let state = world.ledger.state();
     // A function may have changed the origin, and the relay only knows those of the log.
-    let is_logged = || {
-        state
-            .distribution_in(&site.name, site.version)
-            .is_some_and(|it| it.origins.contains(origin))
-    };
-    (may_relay_for(origin) && is_short(origin, outgoing) && is_logged()).then(|| {
+    let logged = state.distribution_in(&site.name, site.version)?;
+    (!nodes.is_empty() && logged.origins.contains(origin)).then(|| {
         Box::new(Relay {
-            node,
+            way,
+            nodes,
             origin: OriginAddress::of(site, origin, tls),
             health: health.clone(),
-            paths,
-            may_repeat: outgoing.may_be_repeated(),
+            paths: group_of(path),
+            may_repeat: request.is_read,
             relayed_by: outgoing.relayed_by.clone(),
         })
     })
+}
+
+/// Whether the site wants passed reads to reach `origin` from its shields.
+pub(crate) fn names_shields(origin: &Origin) -> bool {
+    matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto)) && !origin.direct
 }
 
 /// The hash of the first segment and the extension of `path`. Files at the top only differ by the latter.
@@ -94,9 +111,9 @@ fn group_of(path: &Path) -> u64 {
     CacheKey::of(&parts).ring_point()
 }
 
-/// Whether requests to `origin` may be relayed at all.
-pub(crate) fn may_relay_for(origin: &Origin) -> bool {
-    // Only the node that has checked what a request asks for may sign it.
+/// Whether requests to `origin` may be relayed for speed.
+fn may_relay_for(origin: &Origin) -> bool {
+    // A shield may lack the key, and signs no write for another node.
     let is_signed = origin.access.is_some();
     let is_own_machine = origin.is_loopback() && origin.via.is_empty();
     !(origin.direct || is_signed || is_own_machine)

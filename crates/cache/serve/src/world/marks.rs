@@ -38,8 +38,6 @@ pub(crate) struct Marks {
     pub(crate) prefetched: MarkTable<CacheKey>,
     /// By tier, since one reload may pass this node twice.
     pub(crate) reloads: MarkTable<(CacheKey, Tier), Reloads>,
-    /// The origins that this node cannot connect to, and shields can.
-    pub(crate) relayed: MarkTable<CacheKey>,
     /// The kinds of paths that an origin has answered, and whether any was slow and cacheable.
     pub(crate) costly: MarkTable<CacheKey, bool>,
     /// The derived objects that were just computed in the background, or tried.

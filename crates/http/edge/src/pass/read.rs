@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use model::image::ImageFailure;
 use model::{NodeName, Origin};
 use ports::Account;
-use ports::account::{Source, Verdict};
+use ports::account::Verdict;
 use serve::UpstreamResponse;
 use serve::origin::Outgoing;
 use serve::redirect::{self, Caching, Obtained};
@@ -61,11 +61,7 @@ pub(super) async fn send(
     };
     if let Some(relayed_by) = relayed_by {
         account.begin_step("way");
-        account.explain(|| way(for_cache, &answer.source, relayed_by.get()));
-    }
-    if let Some(observation) = &account.observation {
-        // A shield has changed it already.
-        observation.original_head.get_or_init(|| (answer.head.status, answer.head.headers.clone()));
+        account.explain(|| way(for_cache, relayed_by.get()));
     }
     let may_cache =
         matches!(reason, PassReason::Uncacheable | PassReason::NotShared | PassReason::AsSent);
@@ -97,13 +93,12 @@ pub(super) async fn send(
 }
 
 /// How `request` has reached the origin, in words.
-fn way(request: &CacheRequest, source: &Source, relayed_by: Option<&NodeName>) -> String {
+fn way(request: &CacheRequest, relayed_by: Option<&NodeName>) -> String {
     let mut origins = request.resolved.distribution.origins_of(request.behavior());
-    match (source, relayed_by) {
-        (Source::Peer(shield, _), _) => format!("to the origin through the shield {shield}"),
-        (_, Some(relay)) => format!("to the origin through {relay}, which is faster than direct"),
-        _ if origins.all(Origin::is_relayed) => "to the origin by its via or tunnel".to_owned(),
-        _ => "direct to the origin".to_owned(),
+    match relayed_by {
+        Some(relay) => format!("to the origin through {relay}"),
+        None if origins.all(Origin::is_relayed) => "to the origin by its via or tunnel".to_owned(),
+        None => "direct to the origin".to_owned(),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use http::Method;
 use lab::{Ask, Gate, Lab, Reply, Viewer, fields};
-use model::limits::{HIT_FOR_MISS, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
+use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::ShieldChoice;
 use ports::OriginError;
 
@@ -72,21 +72,50 @@ fn viewer_with_credentials_waits_a_second_for_another_ones_long_poll() {
 }
 
 #[test]
-fn edge_that_cannot_connect_passes_through_one_shield() {
+fn named_shield_counts_the_limit_and_is_the_only_node_that_connects() {
     let lab = Lab::three_tiers();
-    lab.configure(|shop| shop.default_cache_behavior.cache_policy.max_ttl_seconds = 0);
-    lab.origin.by("/a", |seen| match &*seen.from {
-        "s1" => Reply::status(206, "content-range:bytes 1-2/5", "el"),
-        _ => Reply::failure(OriginError::Unconnected("dropped".into())),
+    lab.configure(|shop| {
+        shop.default_cache_behavior.cache_policy.max_ttl_seconds = 0;
+        shop.origins[0].shield = Some(ShieldChoice::In("us".parse().unwrap()));
+        shop.origins[0].requests_max = Some(10);
     });
-    for _ in 0..2 {
-        let viewer = lab.ask("e1", Ask::get("/a").with("range:bytes=1-2"));
-        assert_eq!(viewer.answer(), (206, "el".into()));
-        lab.wait(HIT_FOR_MISS.as_secs());
-    }
-    assert_eq!(lab.origin.askers(), ["e1", "s1", "s1"]);
-    assert_eq!(lab.wires.asked().len(), 2);
-    assert!(lab.origin.seen().iter().all(|seen| seen.headers["range"] == "bytes=1-2"));
+    let gate = Gate::default();
+    lab.origin.on("/a", Reply::new("", "hello").held_at(&gate));
+    let viewers = [(); 10].map(|()| lab.get("e1", "/a"));
+    assert_eq!(lab.origin.askers(), ["s1"; 8], "the shield has four fifths");
+    gate.open();
+    lab.run();
+    assert!(viewers.iter().all(|viewer| viewer.body() == "hello"));
+    lab.origin.on("/a", Reply::failure(OriginError::Unconnected("dropped".into())));
+    assert_eq!(lab.get("e1", "/a").status(), 504);
+    assert_eq!(lab.origin.askers(), ["s1"; 11]);
+}
+
+#[test]
+fn edge_without_a_share_of_the_limit_reads_through_a_shield() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| {
+        shop.default_cache_behavior.cache_policy.max_ttl_seconds = 0;
+        shop.origins[0].requests_max = Some(1);
+    });
+    lab.origin.on("/a", Reply::status(206, "content-range:bytes 1-2/5", "el"));
+    let viewer = lab.ask("e1", Ask::get("/a").with("range:bytes=1-2"));
+    assert_eq!(viewer.answer(), (206, "el".into()));
+    let [seen] = &lab.origin.seen()[..] else { panic!("one request") };
+    assert_eq!((&*seen.from, &seen.headers["range"]), ("s1", &"bytes=1-2".parse().unwrap()));
+}
+
+#[test]
+fn read_goes_direct_while_the_named_shield_is_gone() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| {
+        shop.default_cache_behavior.cache_policy.max_ttl_seconds = 0;
+        shop.origins[0].shield = Some(ShieldChoice::In("us".parse().unwrap()));
+    });
+    lab.origin.on("/a", Reply::new("", "hello"));
+    lab.wires.spoil("s1", lab::Fault::Unreachable);
+    assert_eq!(lab.get("e1", "/a").body(), "hello");
+    assert_eq!(lab.origin.askers(), ["e1"]);
 }
 
 #[test]

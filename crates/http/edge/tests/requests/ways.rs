@@ -11,6 +11,7 @@ const PRIVATE: &str = "cache-control:private";
 /// `e1` is 90 ms from the origin and from `s1`, and has measured that. The origin has these keys.
 fn lab(mut origin: Value) -> Lab {
     origin["id"] = json!("main");
+    origin["protocol_policy"] = json!("https-only");
     origin["domain_name"] = json!("origin.example");
     let behavior = json!({ "bypass": { "paths": ["/account"] } });
     let lab = Lab::with_keys(json!({ "origins": [origin] }), behavior);
@@ -70,6 +71,19 @@ fn write_that_may_have_arrived_takes_no_second_way() {
     assert_eq!(lab.ask("e1", post(b"order")).status(), 502);
     assert_eq!(lab.origin.askers(), ["e1", "s1"]);
     assert_eq!(lab.ask("e1", post(b"next")).body(), "e1");
+}
+
+#[test]
+fn write_that_begins_after_its_relay_has_died_goes_direct() {
+    let lab = lab(json!({}));
+    lab.wires.crashed.lock().unwrap().push("s1".into());
+    let write = lab.ask("e1", post(b"order"));
+    assert!(write.waits());
+    lab.wires.stalled.lock().unwrap().push("s1".into());
+    lab.wait(1);
+    lab.run();
+    assert_eq!(write.body(), "e1");
+    assert_eq!(lab.origin.askers(), ["e1", "e1"]);
 }
 
 #[test]

@@ -20,7 +20,7 @@ use serve::{Outliers, PeerMeter, World};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::codec;
-use wire::exchange::{Answer, Hint, Mode, Opening, Question};
+use wire::exchange::{Answer, Hint, Opening, Question};
 use wire::hello::{Kind, Lane};
 use wire::limits::{Grant, LimitMessage};
 use wire::query::Request;
@@ -91,7 +91,7 @@ impl ports::Peers for Exchange {
         self.links.is_open(to, Lane::Relay)
     }
 
-    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
+    fn relay(&self, to: &NodeName, request: Bytes) -> RelayFrames {
         self.relay.send_request(to, request)
     }
 }
@@ -110,8 +110,6 @@ async fn ask(
         until(began + scaled(CONNECT_PATIENCE), pin!(links.open(&to, Kind::Exchange))).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));
     let Channel { sender, mut receiver } = opening.map_err(failure)?;
-    // Such a body is read at the pace of its viewer.
-    let is_passed = matches!(question.mode, Mode::PassGet | Mode::PassHead);
     let question = question.encode();
     until(due, pin!(sender.message(question))).await.ok_or_else(late)?.map_err(failure)?;
     let timer = AdmissionTimer(&meter, Instant::now());
@@ -125,10 +123,7 @@ async fn ask(
                 if is_large(&answer) {
                     receiver.begin_large_body();
                 }
-                return Ok(PeerAnswer {
-                    answer,
-                    body: body_of(receiver, (!is_passed).then(|| meter.clone())),
-                });
+                return Ok(PeerAnswer { answer, body: body_of(receiver, Some(meter.clone())) });
             }
             Opening::Hint(Hint { status, headers }) => {
                 interim.iter().for_each(|interim| interim(status, headers.clone()));

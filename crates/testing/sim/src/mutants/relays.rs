@@ -65,10 +65,10 @@ impl Peers for Changed {
         self.inner.is_relay_open(to)
     }
 
-    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
+    fn relay(&self, to: &NodeName, request: Bytes) -> RelayFrames {
         let change = self.change;
         let kept = self.kept.clone();
-        let frames = self.inner.relay(to, request)?;
-        Some(frames.map(move |frame| change(frame, &mut serve::lock(&kept))).boxed())
+        let frames = self.inner.relay(to, request);
+        frames.map(move |frame| change(frame, &mut serve::lock(&kept))).boxed()
     }
 }

@@ -119,18 +119,19 @@ impl ports::Peers for Caller {
         self.measured_way(to).is_some_and(|way| !self.network.lock().broken.contains(&way))
     }
 
-    fn relay(&self, to: &NodeName, request: Bytes) -> Option<RelayFrames> {
-        let way = self.way(to).filter(|_| self.is_relay_open(to))?;
+    fn relay(&self, to: &NodeName, request: Bytes) -> RelayFrames {
+        let way = self.way(to).filter(|_| self.is_relay_open(to));
         let network = self.network.clone();
         let broken = |broken: Broken| PeerError::Broken(broken.to_string());
         let send = async move {
+            let way = way.ok_or_else(|| PeerError::Unreachable("no connection".into()))?;
             let line = network.dial(way, Call::Relay).await;
             let Line { out, back } = line.map_err(|why| PeerError::Unreachable(why.to_string()))?;
             out.send(request).await.map_err(broken)?;
             out.finish();
             Ok(back.map_ok(|frame| (frame, Duration::ZERO)).map_err(broken))
         };
-        Some(stream::once(send).try_flatten().boxed())
+        stream::once(send).try_flatten().boxed()
     }
 }
 

@@ -216,11 +216,16 @@ impl Limit {
         if let Some(permit) = self.try_take(host) {
             return Ok(permit);
         }
-        if self.lock().capacity.allotment.usable(host.now()) == 0 {
+        if !self.has_share(host.now()) {
             self.lock().refused += u64::from(party != Party::NOBODY);
             return Err(OriginError::NotEntitled);
         }
         self.wait(host, party, demand, host.sleep(ORIGIN_QUEUE)).await
+    }
+
+    /// Whether this node may ask the origin at all.
+    pub(crate) fn has_share(&self, now: Moment) -> bool {
+        self.lock().capacity.allotment.usable(now) > 0
     }
 
     /// The shares of all nodes in it.

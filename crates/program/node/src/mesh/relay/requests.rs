@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use model::NodeName;
+use model::limits::CONNECT_PATIENCE;
 use model::limits::tunnels::RELAY_IDLE;
+use model::test_switches::scaled;
 use ports::{Body, Chunk, PeerError, RelayFrames};
 use serve::World;
 use tokio::time::timeout;
@@ -16,24 +18,28 @@ use super::Relay;
 use crate::mesh::exchange;
 
 impl Relay {
-    /// Sends an encoded `request` to `node`; `None` if that is not possible without waiting.
-    pub(crate) fn send_request(&self, node: &NodeName, request: Bytes) -> Option<RelayFrames> {
-        if self.pauses.has(node) || !self.links.is_open(node, Lane::Relay) {
-            return None;
-        }
-        let opened = self.links.open(&Target::Node(node.clone()), Kind::Relay).now_or_never()?;
-        let Channel { sender, mut receiver } = opened.ok()?;
-        receiver.begin_large_body();
+    /// Sends an encoded `request` to `node`.
+    pub(crate) fn send_request(&self, node: &NodeName, request: Bytes) -> RelayFrames {
+        let is_paused = self.pauses.has(node);
+        let links = self.links.clone();
+        let node = node.clone();
         let next = |mut receiver: Receiver| async move {
             let frame = receiver.next().await?;
             Ok(frame.map(|frame| ((frame, receiver.frame_time()), receiver)))
         };
         let frames = async move {
+            let target = Target::Node(node.clone());
+            let opened = timeout(scaled(CONNECT_PATIENCE), links.open(&target, Kind::Relay)).await;
+            let is_usable = !is_paused && links.is_open(&node, Lane::Relay);
+            let (Ok(Ok(Channel { sender, mut receiver })), true) = (opened, is_usable) else {
+                return Err(PeerError::Unreachable(format!("no connection to {node}")));
+            };
+            receiver.begin_large_body();
             // If the peer has refused the stream, its answer has the reason.
             drop(sender.message(request).await);
-            stream::try_unfold(receiver, next).map_err(failure)
+            Ok(stream::try_unfold(receiver, next).map_err(failure))
         };
-        Some(frames.flatten_stream().boxed())
+        stream::once(frames).try_flatten().boxed()
     }
 }
 
