@@ -23,6 +23,6 @@ pub use traits::{
     Authenticator, CheckOutcome, Countries, Demand, Encoder, Encoders, FunctionCall, FunctionFault,
     Functions, Host, ImageClient, ImageJob, ImageProcessor, Interim, Journal, JwtKey, Knowledge,
     Ledger, Members, Mesh, Mirrored, NoCountries, Noted, OriginAnswer, OriginError, OriginReport,
-    OriginRequest, Origins, Outline, Ownership, Page, PeerAnswer, PeerError, Peers, Purged, Purger,
-    RelayFrames, SiteKeys, Store, ViewerCertificates,
+    OriginRequest, Origins, OutageChange, Outline, Ownership, Page, PeerAnswer, PeerError, Peers,
+    Purged, Purger, RelayFrames, SiteKeys, Store, ViewerCertificates,
 };

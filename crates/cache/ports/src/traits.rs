@@ -359,16 +359,26 @@ pub trait Ledger: Send + Sync {
     fn applied_at(&self, moment: Moment) -> LogPosition;
 }
 
-/// One request to an origin, and its outcome.
+/// One request to an origin that is no check, and its outcome.
 pub struct OriginReport<'a> {
     /// The distribution that names the origin.
     pub distribution: &'a DistributionName,
     /// The id of the origin.
     pub origin: &'a str,
-    /// Whether the mesh sent it for itself, to find out whether the origin works.
-    pub is_check: bool,
-    /// The status of the response, or why there is none.
-    pub outcome: Result<StatusCode, &'a OriginError>,
+    /// The status of the response, if there is one.
+    pub status: Option<StatusCode>,
+}
+
+/// A change in the judgement of an origin.
+pub struct OutageChange<'a> {
+    /// The site that names the origin.
+    pub site: &'a DistributionName,
+    /// The id of the origin.
+    pub origin: &'a str,
+    /// `None` if only the cause has changed.
+    pub change: Option<flow::health::Change>,
+    /// Why requests fail.
+    pub cause: String,
 }
 
 /// What the health check of an origin says.
@@ -391,6 +401,8 @@ pub trait Journal: Send + Sync {
     fn record(&self, account: Box<Account>);
     /// Records how an origin answered one request.
     fn origin_answered(&self, _report: &OriginReport<'_>) {}
+    /// Records that an origin fails, or works again.
+    fn outage_changed(&self, _change: &OutageChange<'_>) {}
     /// Records the bytes of a body from an origin.
     fn origin_sent(&self, _site: &DistributionName, _bytes: u64) {}
     /// A new request id, if this journal can find requests by it.

@@ -79,6 +79,7 @@ pub use versioned::prepare_stop;
 pub use world::World;
 pub use world::fills::Fills;
 pub use world::flights::Flights;
+pub use world::health::outages::Outage;
 pub use world::health::{HealthTable, Mark, Sight, lock};
 pub use world::limiter::Limiter;
 pub use world::marks::Credentials;

@@ -4,6 +4,7 @@
 //! change at the beginning of an outage and one at its end, however many requests fail. An origin
 //! that few people ask is failing after its first failure; one that many ask, when at least a
 //! quarter of its recent requests have failed. A single broken page of a busy site does not count.
+//! An origin that its breaker or its health checks keep requests from fails in any case.
 
 use std::time::Duration;
 
@@ -20,8 +21,6 @@ const LATELY: Duration = Duration::from_secs(30);
 const ONE_IN: f64 = 4.0;
 /// The failures from which an outage is a problem: more than the attempts of one request.
 const FAILED_MIN: u64 = 4;
-/// The same for an origin with health checks, which come seconds apart.
-const CHECKS_FAILED_MIN: u64 = 2;
 /// The weight of a count after one more review. Half of it is forgotten after three.
 const FADING: f64 = 0.8;
 
@@ -34,6 +33,8 @@ pub struct Tally {
     pub failed: u64,
     /// Whether the last one succeeded.
     pub ends_well: bool,
+    /// Whether its breaker or its health checks keep requests from it now.
+    pub is_avoided: bool,
 }
 
 /// The health of one origin, as one node sees it.
@@ -50,6 +51,7 @@ struct Outage {
     began: Moment,
     requests: u64,
     failed: u64,
+    was_avoided: bool,
     /// The last review with a failure.
     last_failed: Moment,
     /// Since when it has worked again.
@@ -85,35 +87,42 @@ impl Health {
 
     /// Since when it fails, if enough requests have failed to tell an operator, and one of them
     /// lately. Where nobody asks, nobody knows.
-    pub fn failing_since(&self, now: Moment, is_checked: bool) -> Option<Moment> {
-        let failed_min = if is_checked { CHECKS_FAILED_MIN } else { FAILED_MIN };
+    pub fn failing_since(&self, now: Moment) -> Option<Moment> {
         let outage = self.outage.filter(|it| {
             let are_many =
-                it.failed >= failed_min && it.failed as f64 * ONE_IN >= it.requests as f64;
-            are_many && now.since(it.last_failed) < LATELY
+                it.failed >= FAILED_MIN && it.failed as f64 * ONE_IN >= it.requests as f64;
+            (are_many || it.was_avoided) && now.since(it.last_failed) < LATELY
         });
         outage.map(|outage| outage.began)
     }
 
     /// Takes the counts since the last review.
     pub fn review(&mut self, now: Moment, tally: Tally) -> Option<Change> {
-        let Tally { requests, failed, ends_well } = tally;
+        let Tally { requests, failed, ends_well, is_avoided } = tally;
         self.recent_requests = self.recent_requests * FADING + requests as f64;
         self.recent_failed = self.recent_failed * FADING + failed as f64;
-        let works_since = ends_well.then_some(now);
+        let works_since = (ends_well && !is_avoided).then_some(now);
         let Some(outage) = &mut self.outage else {
-            let fails = failed > 0 && self.recent_failed * ONE_IN >= self.recent_requests;
-            let (began, last_failed) = (now, now);
-            let outage = Outage { began, requests, failed, last_failed, works_since };
+            let fails =
+                is_avoided || failed > 0 && self.recent_failed * ONE_IN >= self.recent_requests;
+            let outage = Outage {
+                began: now,
+                requests,
+                failed,
+                was_avoided: is_avoided,
+                last_failed: now,
+                works_since,
+            };
             self.outage = fails.then_some(outage);
             return fails.then_some(Change::Fails { requests, failed });
         };
         outage.requests += requests;
         outage.failed += failed;
-        if failed > 0 {
+        outage.was_avoided |= is_avoided;
+        if is_avoided || failed > 0 {
             outage.last_failed = now;
         }
-        if failed > 0 && failed as f64 * ONE_IN >= requests as f64 {
+        if is_avoided || failed > 0 && failed as f64 * ONE_IN >= requests as f64 {
             outage.works_since = works_since;
         } else {
             outage.works_since = outage.works_since.or(works_since);
@@ -135,7 +144,10 @@ mod tests {
         let reviews = (0..).zip(seconds).filter_map(|(second, (requests, failed))| {
             let now = Moment::at(Duration::from_secs(second));
             let ends_well = requests > failed;
-            Some((second, health.review(now, Tally { requests, failed, ends_well })?))
+            Some((
+                second,
+                health.review(now, Tally { requests, failed, ends_well, is_avoided: false })?,
+            ))
         });
         reviews.collect()
     }
@@ -159,10 +171,22 @@ mod tests {
         let mut health = Health::default();
         let shown = (0..5).map(|second| {
             let now = Moment::at(Duration::from_secs(second));
-            health.review(now, Tally { requests: 1, failed: 1, ends_well: false });
-            health.failing_since(now, false).is_some()
+            health.review(now, Tally { requests: 1, failed: 1, ..Tally::default() });
+            health.failing_since(now).is_some()
         });
         assert!(shown.eq([false, false, false, true, true]));
+    }
+
+    #[test]
+    fn avoided_origin_fails_however_many_requests_work() {
+        let mut health = Health::default();
+        let shown = (0..20).filter(|second| {
+            let now = Moment::at(Duration::from_secs(*second));
+            let is_avoided = (2..10).contains(second);
+            health.review(now, Tally { requests: 100, failed: 0, ends_well: true, is_avoided });
+            health.failing_since(now).is_some()
+        });
+        assert!(shown.eq(2..15));
     }
 
     #[test]

@@ -32,7 +32,7 @@ use crate::origin::outgoing::Outgoing;
 use crate::origin::shields;
 use crate::quota::Quota;
 use crate::world::World;
-use crate::world::health::fault_of;
+use crate::world::health::outages::Blame;
 
 /// How often this node looks which checks are due.
 const TICK: Duration = Duration::from_secs(1);
@@ -153,7 +153,7 @@ fn judge(
 ) -> Option<Result<CheckOutcome, (Fault, String)>> {
     let OriginAnswer { status, headers, .. } = match answered {
         Ok(answer) => answer,
-        Err(error) => return Some(Err((fault_of(error)?, error.to_string()))),
+        Err(error) => return Some(Err((Blame::of(error).fault()?, error.to_string()))),
     };
     if exchange::fails(*status, Purpose::Check) {
         return Some(Err((Fault::Status, status.to_string())));

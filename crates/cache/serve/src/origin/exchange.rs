@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flow::{Change, Fault};
 use http::StatusCode;
-use model::{CacheKey, DistributionName, Origin};
+use model::{CacheKey, DistributionName, Moment, Origin, Party};
 use ports::resolved::Resolved;
 use ports::{Body, BodyError, Chunk, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
@@ -15,8 +15,9 @@ use crate::origin::turn::Turn;
 use crate::origin::{signing, unsent, ways};
 use crate::world::World;
 use crate::world::health::limit::FixedLimit;
+use crate::world::health::outages::Blame;
 use crate::world::health::queue::Permit;
-use crate::world::health::{UnderWay, fault_of};
+use crate::world::health::{OriginHealth, UnderWay};
 use crate::world::permit::OriginPermit;
 
 /// What a request to an origin is for.
@@ -39,10 +40,10 @@ pub(crate) async fn with(
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
     let site = &resolved.distribution.name;
+    let tls = outgoing.uses_tls(origin);
+    let health = world.health.of(site, origin, tls);
     let report = |outcome: Result<StatusCode, &OriginError>| {
-        let is_check = purpose != Purpose::Viewers;
-        let report = OriginReport { distribution: site, origin: &origin.id, is_check, outcome };
-        world.journal.origin_answered(&report);
+        report(world, (site, origin), &health, purpose, outcome);
     };
     let permit = OriginPermit::check(&*world.ledger, site, origin);
     let permit = permit.inspect_err(|error| report(Err(error)))?;
@@ -50,8 +51,6 @@ pub(crate) async fn with(
     let demand = outgoing.demand.take();
     let limit = world.limit(site, origin);
     let has_share = limit.as_ref().is_none_or(|limit| limit.has_share(world.host.now()));
-    let tls = outgoing.uses_tls(origin);
-    let health = world.health.of(site, origin, tls);
     let relay = ways::choose(world, resolved, (origin, has_share), &health, &outgoing);
     // `requests_max` counts at the node that connects. A relay of 0.6 leaves that to this one.
     let is_counted_here = relay.is_none() || has_share && !world.all_speak::<8>();
@@ -104,11 +103,7 @@ pub(crate) async fn with(
     let latency = now.since(sent.began());
     if let Some(result) = result_of(&answered, purpose) {
         if result.is_err() {
-            let path = CacheKey::of(&[resolved.requested_url.path.without_query().as_bytes()]);
-            health.note_failure(|all| match answered.as_ref().is_err_and(unsent::was_not_sent) {
-                true => all.note_unreachable(),
-                false => all.note(now, party, path.ring_point()),
-            });
+            note_failure(&health, (now, party), resolved, &answered);
         }
         if result.is_ok() && resolved.distribution.prefer.is_some() {
             health.note_member_latency(latency);
@@ -144,6 +139,39 @@ pub(crate) async fn with(
     })
 }
 
+/// Counts the `outcome` of a request, for the judgement of its origin and for metrics.
+pub(super) fn report(
+    world: &World,
+    (site, origin): (&DistributionName, &Origin),
+    health: &OriginHealth,
+    purpose: Purpose,
+    outcome: Result<StatusCode, &OriginError>,
+) {
+    health.note_outcome(match outcome.map_err(Blame::of) {
+        Ok(status) => fails(status, purpose).then(|| status.to_string()),
+        Err(Blame::Origin(_, cause) | Blame::Request(cause)) => Some(cause.to_owned()),
+        Err(Blame::Nobody) => return,
+    });
+    if purpose == Purpose::Viewers {
+        let report = OriginReport { distribution: site, origin: &origin.id, status: outcome.ok() };
+        world.journal.origin_answered(&report);
+    }
+}
+
+/// Notes whom a failure concerns: all viewers, or this one at this path.
+fn note_failure(
+    health: &OriginHealth,
+    (now, party): (Moment, Party),
+    resolved: &Resolved,
+    answered: &Result<OriginAnswer, OriginError>,
+) {
+    let path = CacheKey::of(&[resolved.requested_url.path.without_query().as_bytes()]);
+    health.note_failure(|all| match answered.as_ref().is_err_and(unsent::was_not_sent) {
+        true => all.note_unreachable(),
+        false => all.note(now, party, path.ring_point()),
+    });
+}
+
 /// Whether the origin has worked; `None` if `answered` says nothing about it.
 fn result_of(
     answered: &Result<OriginAnswer, OriginError>,
@@ -152,7 +180,7 @@ fn result_of(
     match answered {
         Ok(answer) if fails(answer.status, purpose) => Some(Err(Fault::Status)),
         Ok(_) => Some(Ok(())),
-        Err(error) => fault_of(error).map(Err),
+        Err(error) => Blame::of(error).fault().map(Err),
     }
 }
 

@@ -11,12 +11,11 @@ use model::object::Head;
 use model::redirect::{Accepts, Location, RedirectTarget};
 use model::{CacheKey, DistributionName, RequestHeaders};
 use policy::follow::{self, Hop};
-use ports::{
-    Body, BodyError, Chunk, Journal, OriginAnswer, OriginError, OriginReport, OriginRequest,
-};
+use ports::{Body, BodyError, Chunk, Journal, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::Failure;
 
 use crate::cache_request::CacheRequest;
+use crate::origin::exchange;
 use crate::origin::{self, passage};
 use crate::upstream::UpstreamResponse;
 use crate::world::World;
@@ -110,12 +109,9 @@ pub(crate) async fn send(
         connection: None,
     };
     let answered = world.origins.fetch(permit, outgoing).await;
-    world.journal.origin_answered(&OriginReport {
-        distribution: &site.name,
-        origin: &origin.id,
-        is_check: false,
-        outcome: answered.as_ref().map(|it| it.status),
-    });
+    let health = world.health.of(&site.name, &origin, location.is_https);
+    let outcome = answered.as_ref().map(|it| it.status);
+    exchange::report(world, (&site.name, &origin), &health, exchange::Purpose::Viewers, outcome);
     let answer = answered?;
     let (status, mut headers) = of_target(location, answer.status, &answer.headers);
     let rules = request.resolved.origin_rules();

@@ -7,6 +7,7 @@
 
 pub(crate) mod adaptive;
 pub(crate) mod limit;
+pub(crate) mod outages;
 pub(crate) mod queue;
 
 use std::borrow::Cow;
@@ -20,11 +21,12 @@ use flow::ways::Ways;
 use flow::{Admission, Breaker, Budget, Change, Checks, Failures, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin};
-use ports::{CheckOutcome, OriginError};
+use ports::CheckOutcome;
 
 use crate::cache_request::Occasion;
 use crate::world::health::adaptive::AdaptiveLimits;
 use crate::world::health::limit::Limits;
+use crate::world::health::outages::Outcomes;
 
 /// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
 type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
@@ -48,6 +50,8 @@ pub type Mark = u32;
 /// The health of one origin.
 #[derive(Default)]
 pub(crate) struct OriginHealth {
+    /// The id of the first origin of its site that has named it.
+    id: String,
     /// Its name and port.
     pub(crate) server: String,
     pub(crate) adaptive: AdaptiveLimits,
@@ -69,6 +73,7 @@ struct Record {
     failures: Failures,
     checks: Checks,
     check_outcome: CheckOutcome,
+    outcomes: Outcomes,
 }
 
 /// What this node thinks of one origin.
@@ -128,6 +133,7 @@ impl HealthTable {
         }
         record.checks.hear(Moment::START, hint(!mark_of(&address)));
         let health = Arc::new(OriginHealth {
+            id: origin.id.clone(),
             server,
             record: Mutex::new(record),
             ..OriginHealth::default()
@@ -135,6 +141,10 @@ impl HealthTable {
         let (site, name, port, tls) = address;
         all.insert((site, name.into_owned().into(), port, tls), health.clone());
         health
+    }
+
+    fn all(&self) -> Vec<(DistributionName, Arc<OriginHealth>)> {
+        lock(&self.by_address).iter().map(|((site, ..), it)| (site.clone(), it.clone())).collect()
     }
 
     /// What this node thinks of `origin`: the worse, if it is asked both with and without TLS.
@@ -402,23 +412,6 @@ impl UnderWay {
 impl Drop for UnderWay {
     fn drop(&mut self) {
         lock(&self.0.record).under_way -= 1;
-    }
-}
-
-/// What an error says about the origin; nothing, if it is not the origin's.
-pub(crate) fn fault_of(error: &OriginError) -> Option<Fault> {
-    match error {
-        OriginError::Unreachable(_) | OriginError::Unusable(_) => Some(Fault::Unreachable),
-        OriginError::Unconnected(_) => Some(Fault::Unconnected),
-        OriginError::TimedOut(_) => Some(Fault::Silent),
-        OriginError::Misnamed(_)
-        | OriginError::LargeHead(_)
-        | OriginError::Avoided(_)
-        | OriginError::Overloaded
-        | OriginError::NotEntitled
-        | OriginError::Crowded
-        | OriginError::OverBudget
-        | OriginError::Unsent(_) => None,
     }
 }
 

@@ -90,6 +90,7 @@ impl Site {
                     requests: tally.requests + 1,
                     failed: tally.failed + u64::from(fails),
                     ends_well: !fails,
+                    is_avoided: false,
                 };
             }
         }
@@ -107,7 +108,7 @@ fn judge(sites: &[Site], now: u64) -> Diagnosis {
         Vec::from_iter(sites.iter().map(|it| (it.name.clone(), it.counted[node].clone())))
     });
     let outages = Vec::from_iter(sites.iter().filter_map(|it| {
-        let since = it.origin.failing_since(moment(now), false)?.since_start().as_secs();
+        let since = it.origin.failing_since(moment(now))?.since_start().as_secs();
         Some(Outage { distribution: it.name.to_string(), origin: "web".into(), since })
     }));
     let nodes = [0, 1].map(|at| Figures {

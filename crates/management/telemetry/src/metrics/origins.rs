@@ -1,7 +1,7 @@
 //! Metrics about origins: how they have answered, which of them fail, and what the tiers spare
 //! them.
 //!
-//! The program counts, since it also decides when an origin fails. It passes all counts in before
+//! The program counts. It passes all counts in before
 //! each scrape, so the series of a deleted distribution disappear with it.
 
 use std::fmt;

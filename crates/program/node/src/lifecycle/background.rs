@@ -110,7 +110,7 @@ pub(crate) fn start(
     endless(services.dns_records.clone().keep().boxed());
     endless(services.relay.clone().end_pauses().boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
-    endless(services.journal.origins.clone().watch(replica.clone()).boxed());
+    endless(services.journal.origins.clone().watch(world.clone()).boxed());
     route_viewers(&mut endless, config, foundation, services, doors[0]);
     let observer = Observer::new(config, foundation, gossip.clone(), services.clock_skew.clone());
     tasks.spawn(observer.run().boxed());

@@ -18,7 +18,6 @@ use crate::system::host::Machine;
 pub(super) fn register(handlers: &mut Handlers, journal: &Arc<Journal>) {
     handlers.add(journal, |journal, GetFigures { minutes, by }| async move {
         let mut figures = journal.access_logs.traffic().figures(minutes, by);
-        figures.outages = journal.origins.outages();
         figures.functions = journal.functions.failing();
         Ok(figures)
     });

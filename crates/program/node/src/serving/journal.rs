@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use flow::Change;
 use functions::Counts;
 use model::{CacheKey, Moment, NodeName, Tier};
-use ports::{Account, CheckOutcome, OriginReport};
+use ports::{Account, CheckOutcome, OriginReport, OutageChange};
 use wire::exchange::Sample;
 use wire::gossip::Served;
 use wire::traffic::Calls;
@@ -119,8 +119,20 @@ impl ports::Journal for Journal {
 
     fn origin_answered(&self, report: &OriginReport<'_>) {
         self.origins.count(report);
-        if !report.is_check {
-            self.history.add_origin_traffic(report.distribution, 1, 0);
+        self.history.add_origin_traffic(report.distribution, 1, 0);
+    }
+
+    fn outage_changed(&self, changed: &OutageChange<'_>) {
+        let OutageChange { site: distribution, origin, change, cause } = changed;
+        match *change {
+            Some(flow::health::Change::Fails { requests, failed }) => {
+                tracing::warn!(%distribution, %origin, failed, requests, "an origin fails: {cause}");
+            }
+            Some(flow::health::Change::Works { requests, failed, lasted }) => tracing::info!(
+                %distribution, %origin, failed, requests,
+                "an origin works again after {}", model::duration::format_compact(lasted)
+            ),
+            None => tracing::warn!(%distribution, %origin, "an origin still fails: {cause}"),
         }
     }
 

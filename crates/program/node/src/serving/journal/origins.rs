@@ -1,31 +1,25 @@
-//! Counts the requests for the content of each origin and how it answers, and logs when one begins
-//! to fail and when it works again: two lines, however many requests fail, and one more
-//! whenever the cause has changed.
+//! Counts the requests for the content of each origin, and how it answers.
 //!
-//! `flow::health` decides that once a second. Every origin of every distribution is listed from
-//! the start, so that a monitoring system sees the first failure as an increase from zero.
+//! Every origin of every distribution is listed from the start, so that a monitoring system sees the
+//! first failure as an increase from zero.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use control::State;
-use flow::health::{Change, Health, REVIEW, Tally};
-use follow::Replica;
+use flow::health::REVIEW;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
 use model::sort::CollectTree;
 use model::{DistributionName, Moment, Tier};
+use ports::OriginReport;
 use ports::account::Target;
-use ports::{OriginError, OriginReport};
-use serve::{Sight, World};
+use serve::{Outage, Sight, World};
 use telemetry::{Answers, OriginReading};
 
 use crate::system::host::Machine;
 
-/// The shortest time between two lines about the cause of one outage.
-const CAUSES_APART: Duration = Duration::from_secs(10);
 /// Stands for all origins that are not counted separately. No distribution can have this name.
 const OTHERS: &str = "(others)";
 
@@ -50,19 +44,9 @@ struct Record {
 #[derive(Default)]
 struct Seen {
     answers: Answers,
-    /// The answers to requests of the mesh itself.
-    checks: Answers,
-    /// The number of all answers at the last review, and of those that were failures.
-    reviewed: (u64, u64),
-    last_succeeded: bool,
-    /// When it last answered anything but a check with a status below 400, as of the last review.
+    /// When it last answered with a status below 400, as of the last review.
     answered_at: Option<Moment>,
     has_answered: bool,
-    health: Health,
-    /// The first failure since the last review.
-    problem: Option<String>,
-    /// The cause of the present outage that was logged last, and when.
-    logged: Option<(String, Moment)>,
 }
 
 impl Origins {
@@ -95,37 +79,10 @@ impl Origins {
 
     /// Counts how an origin answered one request.
     pub(crate) fn count(&self, report: &OriginReport<'_>) {
-        let (status, problem) = match report.outcome {
-            // None is the origin's fault, and it may not even have been asked.
-            Err(
-                OriginError::Crowded
-                | OriginError::OverBudget
-                | OriginError::Unsent(_)
-                | OriginError::Avoided(_)
-                | OriginError::NotEntitled,
-            ) => return,
-            Err(
-                OriginError::Unreachable(why)
-                | OriginError::Unusable(why)
-                | OriginError::LargeHead(why)
-                | OriginError::Unconnected(why)
-                | OriginError::Misnamed(why)
-                | OriginError::TimedOut(why),
-            ) => (None, Some(why.clone())),
-            Err(error @ OriginError::Overloaded) => (None, Some(error.to_string())),
-            Ok(status) => (Some(status), status.is_server_error().then(|| status.to_string())),
-        };
         self.on(report.distribution, report.origin, |record| {
             let mut seen = record.seen();
-            match report.is_check {
-                true => seen.checks.count(status),
-                false => seen.answers.count(status),
-            }
-            seen.last_succeeded = problem.is_none();
-            seen.has_answered |= !report.is_check && status.is_some_and(|it| it.as_u16() < 400);
-            if let Some(problem) = problem {
-                seen.problem.get_or_insert(problem);
-            }
+            seen.answers.count(report.status);
+            seen.has_answered |= report.status.is_some_and(|it| it.as_u16() < 400);
         });
     }
 
@@ -136,29 +93,19 @@ impl Origins {
             let distribution = state.distribution(&distribution.parse().ok()?)?;
             Some(world.health.sight(&distribution.name, distribution.origin_called(id)?, now))
         };
+        let outages = world.health.outages(now);
         self.each(|distribution, origin, record| {
             let seen = record.seen();
+            let is_own = |it: &Outage| it.site.as_str() == distribution && it.origin == origin;
             OriginReading {
                 distribution: distribution.to_owned(),
                 origin: origin.to_owned(),
                 asked: record.asked.each_ref().map(|count| count.load(Ordering::Relaxed)),
                 answers: seen.answers,
-                is_failing: seen.health.is_failing(),
+                is_failing: outages.iter().any(is_own),
                 sight: sight(distribution, origin).unwrap_or_default(),
             }
         })
-    }
-
-    /// The origins that fail: distribution, id, and since when, in seconds since 1970.
-    pub(crate) fn outages(&self) -> Vec<(String, String, u64)> {
-        let (now, wall) = (Machine.now(), Machine.since_1970());
-        let all = self.each(|distribution, origin, record| {
-            let seen = record.seen();
-            let since = seen.health.failing_since(now, seen.checks.failed() > 0)?;
-            let since = wall.saturating_sub(now.since(since));
-            Some((distribution.to_owned(), origin.to_owned(), since.as_secs()))
-        });
-        all.into_iter().flatten().collect()
     }
 
     /// When an origin of `site` last answered, in seconds since 1970. Unlike the counts of viewers'
@@ -170,11 +117,17 @@ impl Origins {
     }
 
     /// Reviews all origins once a second, for as long as the node runs.
-    pub(crate) async fn watch(self: Arc<Self>, replica: Arc<Replica>) {
+    pub(crate) async fn watch(self: Arc<Self>, world: Arc<World>) {
         loop {
-            self.list(&replica.state());
+            self.list(&world.ledger.state());
             tokio::time::sleep(REVIEW).await;
-            self.review();
+            let now = Machine.now();
+            world.health.review(now, &*world.journal);
+            self.each(|_, _, record| {
+                let seen = &mut *record.seen();
+                seen.answered_at =
+                    std::mem::take(&mut seen.has_answered).then_some(now).or(seen.answered_at);
+            });
         }
     }
 
@@ -201,48 +154,6 @@ impl Origins {
         if !is_same {
             self.listed.store(Arc::new(listed));
         }
-    }
-
-    fn review(&self) {
-        let now = Machine.now();
-        self.each(|distribution, origin, record| {
-            let seen = &mut *record.seen();
-            let all = seen.answers.all() + seen.checks.all();
-            let failed = seen.answers.failed() + seen.checks.failed();
-            let (all_before, failed_before) = std::mem::replace(&mut seen.reviewed, (all, failed));
-            let tally = Tally {
-                requests: all - all_before,
-                failed: failed - failed_before,
-                ends_well: all > all_before && seen.last_succeeded,
-            };
-            seen.answered_at =
-                std::mem::take(&mut seen.has_answered).then_some(now).or(seen.answered_at);
-            let problem = seen.problem.take().unwrap_or_default();
-            match seen.health.review(now, tally) {
-                Some(Change::Fails { requests, failed }) => {
-                    tracing::warn!(
-                        %distribution, %origin, failed, requests, "an origin fails: {problem}"
-                    );
-                    seen.logged = Some((problem, now));
-                }
-                Some(Change::Works { requests, failed, lasted }) => {
-                    tracing::info!(
-                        %distribution, %origin, failed, requests,
-                        "an origin works again after {}", model::duration::format_compact(lasted)
-                    );
-                    seen.logged = None;
-                }
-                None => {
-                    let is_news = |(known, at): &(String, Moment)| {
-                        *known != problem && now.since(*at) >= CAUSES_APART
-                    };
-                    if !problem.is_empty() && seen.logged.as_ref().is_some_and(is_news) {
-                        tracing::warn!(%distribution, %origin, "an origin still fails: {problem}");
-                        seen.logged = Some((problem, now));
-                    }
-                }
-            }
-        });
     }
 
     /// Calls `with` for every origin, and for all others together if any of them was asked.
