@@ -96,40 +96,30 @@ fn check_queries(input: &Bytes) {
     }
     let _ = Request::decode(input);
     derived::<Result<Bytes, QueryError>>(input);
-    query::<caches::GetStat>(input);
-    query::<caches::GetHits>(input);
-    query::<caches::GetUsage>(input);
-    query::<caches::GetOccupancy>(input);
-    query::<caches::IsCopyOnWrite>(input);
-    query::<caches::GetEviction>(input);
+    if let Ok(query) = codec::decode::<wire::report::GetReport>(input, COMMAND_BYTES_MAX) {
+        query.sections();
+    }
+    drop(codec::decode::<wire::report::Json<wire::report::NodeReport>>(input, COMMAND_BYTES_MAX));
     query::<caches::Find>(input);
     query::<caches::Explain>(input);
     query::<caches::Erase>(input);
     query::<caches::PlanPurge>(input);
     query::<caches::CountPurge>(input);
-    query::<wire::certificates::GetHttpsDomains>(input);
-    query::<origins::GetOrigins>(input);
     query::<origins::TimeOrigin>(input);
     query::<origins::ProbeOrigin>(input);
     query::<origins::GetOriginRtt>(input);
     query::<origins::GetFallbacks>(input);
-    query::<origins::GetLocalOrigins>(input);
     query::<origins::ReportLoad>(input);
     query::<origins::Warm>(input);
     query::<wire::tunnel::ReachesNode>(input);
-    query::<wire::tunnel::GetDetours>(input);
     derived::<wire::tunnel::DetourDial>(input);
     drop(wire::relay::RelayRequest::decode(&Bytes::copy_from_slice(input)));
     drop(wire::relay::RelayFrame::decode(&Bytes::copy_from_slice(input)));
     query::<routing::GetDistances>(input);
     query::<routing::GetRoute>(input);
     query::<traffic::GetFigures>(input);
-    query::<traffic::GetHealth>(input);
     query::<traffic::GetEndedOfSites>(input);
     query::<traffic::GetEndedOfSites>(input);
-    query::<wire::site_errors::GetSiteErrors>(input);
-    query::<traffic::GetHops>(input);
-    query::<traffic::GetFunctionCalls>(input);
     query::<traffic::GetEvidence>(input);
 }
 

@@ -26,15 +26,13 @@ use model::{
 use rustls::ServerConfig;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
-use wire::caches::{
-    CountPurge, Erase, Eviction, Explain, GetEviction, GetStat, PlanPurge, Stat, Tagged, Urls,
-};
+use wire::caches::{Cache, CountPurge, Erase, Eviction, Explain, PlanPurge, Tagged, Urls};
 use wire::codec;
 use wire::enrol::Short;
 use wire::explain::{ExplainRequest, Explanation, TraceSteps, TracedSteps};
 use wire::gossip::{Facts, Served};
-use wire::origins::{GetOrigins, Seen};
 use wire::query::{Query, QueryError, Request};
+use wire::report::{GetReport, Json, NodeReport, Section};
 
 use crate::entrance::Protection;
 
@@ -286,9 +284,15 @@ impl Nodes for FakeBackend {
                 let CountPurge { purge, position } = codec::decode(body, max).unwrap();
                 search(purge, Purpose::Count(position))
             }
-            GetStat::NAME => Ok(codec::encode(&Stat { entries: 7, ..Stat::default() })),
+            GetReport::NAME => {
+                let sections = codec::decode::<GetReport>(body, max).unwrap().sections();
+                let cache =
+                    Cache { node: "alpha".into(), answered: true, entries: 7, ..Cache::default() };
+                let has_url = sections.iter().any(|it| matches!(it, Section::Eviction(_)));
+                let eviction = has_url.then_some(Eviction { seconds: 5, hits: 1 });
+                Ok(codec::encode(&Json(NodeReport { cache, eviction, ..NodeReport::default() })))
+            }
             Explain::NAME => Ok(codec::encode(&Vec::<Tagged>::new())),
-            GetEviction::NAME => Ok(codec::encode(&Some(Eviction { seconds: 5, hits: 1 }))),
             Erase::NAME => Ok(codec::encode(&Ok::<u64, String>(2))),
             TraceSteps::NAME => {
                 Ok(codec::encode(&TracedSteps { status: 200, ..Default::default() }))
@@ -297,7 +301,6 @@ impl Nodes for FakeBackend {
                 let request: ExplainRequest = codec::decode(body, max).unwrap();
                 Ok(codec::encode(&self.explanation(&request)))
             }
-            GetOrigins::NAME => Ok(codec::encode(&Vec::<Seen>::new())),
             _ => Err(QueryError::Unsupported),
         };
         ready(response).boxed()

@@ -17,7 +17,8 @@ use futures_util::future::BoxFuture;
 use model::resource::{Document, Key, Kind};
 use model::sort::{self, CollectTree};
 use model::{DistributionName, NodeName, Notification};
-use wire::incidents::{Deliver, DeliveryError, GetProblems, Message, ProblemIds, SyncIncidents};
+use wire::incidents::{Deliver, DeliveryError, Message, ProblemIds, SyncIncidents};
+use wire::report::{GetReport, Json, Section};
 
 use crate::diagnosis::Diagnosis;
 use crate::error::Error;
@@ -126,9 +127,10 @@ impl Session {
             return self.observed().problems.clear();
         }
         if let Some(sender) = sender.filter(|it| **it != self.me.name)
-            && let Ok(problems) = self.nodes.ask(sender, &GetProblems).await
+            && let Ok(Json(report)) =
+                self.nodes.ask(sender, &GetReport::of(&[Section::LastProblems])).await
         {
-            self.observed().problems = problems;
+            self.observed().problems = report.last_problems;
         } else {
             self.diagnose_for_all(Vec::new()).await;
         }

@@ -51,6 +51,8 @@ pub struct Observed {
     /// The mesh's problems for metrics, and when these were last asked for, in seconds since 1970.
     pub(crate) problems: ProblemIds,
     pub(crate) problems_wanted_at: Option<u64>,
+    /// The sites that had errors at any node in the last diagnosis.
+    pub(crate) sites_with_errors: Vec<model::DistributionName>,
 }
 
 impl Ports {

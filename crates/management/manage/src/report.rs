@@ -1,5 +1,6 @@
 //! Reports: what this node knows of the mesh, and what all nodes answer to a query.
 
+mod sections;
 mod regions;
 mod status;
 mod certificates;

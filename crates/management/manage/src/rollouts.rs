@@ -13,8 +13,9 @@ use model::rollout::{Comparison, HEADER, Plan, RolloutId, Stage};
 use model::sort::CollectTree;
 use model::{DistributionName, Right, Tier};
 use wire::query::QueryError;
+use wire::report::{GetReport, Section};
 use wire::rollouts::StageCounts;
-use wire::timeline::{GetTimeline, RESOLUTIONS};
+use wire::timeline::{STEP_SECONDS, STEPS};
 
 use crate::candidates::Checked;
 use crate::error::Error;
@@ -123,12 +124,9 @@ impl Session {
 
     /// Those of the last five minutes.
     async fn recent_requests(&self, site: DistributionName, edges: &Edges) -> Requests {
-        let [finest, ..] = RESOLUTIONS;
-        let period = u64::from(finest.seconds * finest.steps);
+        let period = u64::from(STEP_SECONDS * STEPS);
         let since = self.process.date().as_secs().saturating_sub(period);
-        let query =
-            GetTimeline { step_seconds: finest.seconds, distributions: Some([site].into()) };
-        let query = &query;
+        let query = &GetReport::of(&[Section::Timeline(Some([site].into()))]);
         // The query's timeout is short, and a far or busy edge must not count as idle.
         let ask = |node| async move {
             match self.nodes.ask(&node, query).await {
@@ -138,8 +136,8 @@ impl Session {
         };
         let responses = self.nodes.for_each(ask).await.into_iter();
         let requests = responses.filter_map(|(edge, response)| {
-            let recent = response.ok()?.steps.into_iter().filter(|step| step.began >= since);
-            let count: u64 = recent.flat_map(|step| step.outcomes).map(u64::from).sum();
+            let recent = response.ok()?.0.timeline.steps.split_off(&since);
+            let count: u64 = recent.values().map(|step| step.requests()).sum();
             (count > 0 && edges.contains_key(&edge)).then_some((edge, count))
         });
         requests.collect()

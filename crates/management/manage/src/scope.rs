@@ -6,9 +6,7 @@ use std::sync::Arc;
 
 use control::{Denial, Refusal, State};
 use model::resource::{Key, Kind};
-use model::traffic::{Counts, Period};
 use model::{DistributionName, Host, Right, Url};
-use wire::traffic::Figures;
 
 use crate::error::Error;
 use crate::session::Session;
@@ -84,17 +82,5 @@ impl Session {
             Refusal::ResourceUsed { key, .. } => Refusal::ResourceUsed { key, user },
             other => other,
         })
-    }
-
-    /// Nodes count the last hour for all sites together. So the caller gets one period: its own
-    /// requests of the wanted minutes.
-    pub(crate) fn restrict_figures(&self, figures: &mut Figures) {
-        figures.distributions.retain(|(name, _)| self.token.covers(name));
-        figures.urls.retain(|(url, _)| self.may_see(url));
-        let mut counts = Counts::default();
-        figures.distributions.iter().for_each(|(_, own)| counts.add(own));
-        let began = self.process.date().as_secs() / 60 * 60;
-        figures.total = counts;
-        figures.periods = vec![Period { began, counts, ..Period::default() }];
     }
 }

@@ -1,7 +1,7 @@
 //! The JSON types of the API, for requests and answers.
 //!
-//! Names are in snake case and end with their unit, and unknown keys in requests are refused. These
-//! types are separate from the internal ones, so that those can change without breaking scripts.
+//! Names are in snake case and end with their unit, and unknown keys in requests are refused. What
+//! each node reports for itself is defined in `wire`.
 
 mod status;
 mod command;
@@ -78,10 +78,17 @@ pub use traffic::*;
 pub use tunnel::*;
 pub use versioned::*;
 pub use warm::*;
-pub use wire::caches::{ByOwnership, Hits as CacheHits, Occupancy};
+pub use wire::caches::{ByOwnership, Cache, CacheDisk, CacheUsage, Hits as CacheHits, Occupancy};
 pub use wire::gossip::Canary;
+pub use wire::images::ImageSite;
+pub use wire::origins::{AvoidedBy, OriginRequests, OriginStatus};
+pub use wire::versioned::VersionedSite;
 
-/// The nodes that did not answer.
+/// The nodes that did not answer. Reports do not cross releases.
 pub(crate) fn silent<T>(responses: &Responses<T>) -> Vec<String> {
-    responses.iter().filter(|(_, it)| it.is_err()).map(|(node, _)| node.to_string()).collect()
+    let names = responses.iter().filter_map(|(node, response)| match response.as_ref().err()? {
+        wire::query::QueryError::Unsupported => Some(format!("{node} (another release)")),
+        _ => Some(node.to_string()),
+    });
+    names.collect()
 }

@@ -145,12 +145,20 @@ impl Metrics {
     }
 
     /// Sets the counts of the versioned files of `site`.
-    pub fn observe_versioned(&self, site: &str, counts: wire::versioned::Counts) {
-        self.versioned.set(site, [counts.kept, counts.deltas, counts.saved_bytes, counts.computed]);
+    pub fn observe_versioned(&self, site: &str, counts: wire::versioned::VersionedSite) {
+        self.versioned.set(
+            site,
+            [
+                counts.kept_responses,
+                counts.delta_responses,
+                counts.saved_bytes,
+                counts.deltas_computed,
+            ],
+        );
     }
 
     /// Sets the counts of the images of `site`.
-    pub fn observe_images(&self, site: &str, counts: wire::images::ImageCounts) {
+    pub fn observe_images(&self, site: &str, counts: wire::images::ImageSite) {
         self.images
             .set(site, [counts.responses, counts.saved_bytes, counts.computed, counts.fallbacks]);
     }

@@ -1,4 +1,4 @@
-//! The last hour in figures, a day in steps, and requests for those who watch them.
+//! The last hour in figures, five minutes in steps, and requests for those who watch them.
 //!
 //! All of it is bounded: a million different URLs take no more memory than some hundred, since only
 //! the frequent ones are counted exactly.
@@ -8,6 +8,7 @@ mod span;
 mod timeline;
 pub(crate) mod watches;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -30,6 +31,8 @@ use watches::Watches;
 
 /// Traced requests that are remembered.
 const HOPS_MAX: usize = 256;
+/// Sites whose counts a diagnosis gets although this node has no error for them.
+const BUSIEST_SITES: usize = 32;
 /// Minutes that are kept.
 const MINUTES: u64 = 60;
 /// Minutes that are counted together once they are past.
@@ -75,17 +78,22 @@ impl Traffic {
         span::heaviest(inside.recent(minutes), by, Some(name))
     }
 
-    /// The steps of this length, of some distributions or of all.
-    pub fn timeline(&self, step_seconds: u32, names: Option<&BTreeSet<DistributionName>>) -> Steps {
-        self.lock().timeline.steps(step_seconds, names)
+    /// The steps of some distributions, or of all.
+    pub fn timeline(&self, names: Option<&BTreeSet<DistributionName>>) -> Steps {
+        self.lock().timeline.steps(names)
     }
 
-    /// The recent counts of the `wanted` sites, and of those with errors.
+    /// The recent counts of the sites with errors, of the `wanted` ones, and of the busiest. Other
+    /// nodes may have errors for these.
     pub fn site_errors(&self, wanted: &[DistributionName]) -> Vec<(DistributionName, SiteErrors)> {
         let inside = self.lock();
-        let failing = inside.errors.iter().filter(|(_, it)| !it.paths.is_empty());
-        let others = wanted.iter().filter_map(|name| inside.errors.get_key_value(name));
-        let all = failing.chain(others.filter(|(_, it)| it.paths.is_empty()));
+        let is_needed =
+            |(name, it): &(&_, &SiteErrors)| !it.paths.is_empty() || wanted.contains(name);
+        let (needed, mut others): (Vec<_>, Vec<_>) = inside.errors.iter().partition(is_needed);
+        others.sort_by_cached_key(|(_, it)| {
+            Reverse(it.steps.iter().map(|it| u64::from(it.requests)).sum::<u64>())
+        });
+        let all = needed.into_iter().chain(others.into_iter().take(BUSIEST_SITES));
         all.take(SITES_MAX).map(|(name, it)| (name.clone(), it.clone())).collect()
     }
 

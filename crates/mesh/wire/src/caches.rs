@@ -32,36 +32,6 @@ const fn counting(time: Duration) -> Limits {
     FAST.with_timeout(time.saturating_mul(2).saturating_add(COUNT_GRACE))
 }
 
-/// How full the cache is, and the state of its disks.
-#[derive(Serialize, Deserialize)]
-pub struct GetStat;
-query!("cache.stat", GetStat => Stat, FAST);
-
-/// How many requests the node has answered.
-#[derive(Serialize, Deserialize)]
-pub struct GetHits;
-query!("cache.hits", GetHits => Hits, FAST);
-
-/// What the cache is filled with, and what a larger one would save.
-#[derive(Serialize, Deserialize)]
-pub struct GetOccupancy;
-query!("cache.occupancy", GetOccupancy => (Occupancy, Refetched), FAST);
-
-/// Whether a disk's file system writes to new blocks, so that overwritten bytes stay on the device.
-#[derive(Serialize, Deserialize)]
-pub struct IsCopyOnWrite;
-query!("cache.copy_on_write", IsCopyOnWrite => bool, FAST);
-
-/// How much the sites with a share use.
-#[derive(Serialize, Deserialize)]
-pub struct GetUsage;
-query!("cache.usage", GetUsage => Vec<SiteUsage>, FAST);
-
-/// The last eviction of one of these URLs from memory, if the node remembers one.
-#[derive(Serialize, Deserialize)]
-pub struct GetEviction(pub Urls);
-query!("cache.eviction", GetEviction => Option<Eviction>, FAST);
-
 /// The entries of some URLs.
 #[derive(Serialize, Deserialize)]
 pub struct Find {
@@ -137,17 +107,6 @@ pub struct Found {
     pub whole: bool,
 }
 
-/// What a site with a share has in one node's cache.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SiteUsage {
-    /// Its site.
-    pub distribution: String,
-    /// Bytes in memory, if it has a share of that.
-    pub memory_bytes: Option<u64>,
-    /// Bytes on all disks, if it has a share of these.
-    pub disk_bytes: Option<u64>,
-}
-
 /// An entry, and those names of its tags that are known.
 pub type Tagged = (Held, Vec<String>);
 
@@ -218,42 +177,6 @@ pub struct Eviction {
     pub hits: u8,
 }
 
-/// The state of one node's cache.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Stat {
-    /// Objects in memory.
-    pub entries: u64,
-    /// Bytes that they take.
-    pub bytes: u64,
-    /// Bytes that they may take.
-    pub bytes_max: u64,
-    /// The disks.
-    pub disks: Vec<DiskStat>,
-}
-
-/// The state of one disk of a cache.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DiskStat {
-    /// Its directory.
-    pub directory: String,
-    /// Whether the node still finds out what it has.
-    pub is_loading: bool,
-    /// Why the cache goes on without it, if it does.
-    pub problem: Option<String>,
-    /// Objects on it.
-    pub entries: u64,
-    /// Bytes that it reserves.
-    pub bytes_max: u64,
-    /// Objects read since the node was started.
-    pub reads: u64,
-    /// Bytes written since then.
-    pub written_bytes: u64,
-    /// Bytes written per day, at the rate since then.
-    pub written_bytes_per_day: u64,
-    /// Objects that were not written since then, because too many waited.
-    pub dropped: u64,
-}
-
 /// One entry of a cache.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Held {
@@ -283,4 +206,70 @@ pub struct Held {
     pub is_softened: bool,
     /// The last purge that covers it, if there is one. Then it is never served again.
     pub purged: Option<LogPosition>,
+}
+
+/// The cache of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct Cache {
+    /// Its name.
+    pub node: String,
+    /// Whether it answered; otherwise the rest is missing.
+    pub answered: bool,
+    /// Objects in memory.
+    pub entries: u64,
+    /// Bytes that they take.
+    pub bytes: u64,
+    /// Bytes that they may take.
+    pub bytes_max: u64,
+    /// Its disks.
+    pub disks: Vec<CacheDisk>,
+    /// How it has answered; missing if the node's version does not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hits: Option<Hits>,
+    /// Its owned and duplicate copies; missing if the node's version does not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub occupancy: Option<Occupancy>,
+    /// The sites with a `cache_share`, by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shares: Vec<CacheUsage>,
+}
+
+/// What a site with a `cache_share` has in the cache of one node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct CacheUsage {
+    /// Its name.
+    pub distribution: String,
+    /// Bytes in memory; missing unless it has a share of that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
+    /// Bytes on all disks; missing unless it has a share of these.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_bytes: Option<u64>,
+}
+
+/// A disk of a cache.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct CacheDisk {
+    /// Its directory.
+    pub directory: String,
+    /// Whether the node is still finding out what is on it.
+    pub loading: bool,
+    /// Why the cache goes on without it, if it does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
+    /// Objects on it.
+    pub entries: u64,
+    /// Bytes that the cache reserves there.
+    pub bytes_max: u64,
+    /// Objects read since the node was started.
+    pub reads: u64,
+    /// Bytes written since then.
+    pub written_bytes: u64,
+    /// Bytes written per day, at the rate since then.
+    pub written_bytes_per_day: u64,
+    /// Objects that were not written since then, because too many waited or the disk failed.
+    pub dropped: u64,
 }

@@ -19,7 +19,6 @@ use crate::hello::Kind;
 use crate::log::{Ask, Progressed, Told as Response};
 use crate::query::QueryError;
 use crate::regions::{Location, RegionsDigest};
-use crate::traffic::Health;
 
 /// Each line is a name and its bytes.
 const GOLDEN: &str = include_str!("../golden/variants-7.txt");
@@ -142,9 +141,7 @@ fn responses_that_can_be_unsupported_keep_their_bytes() {
 }
 
 #[test]
-fn health_and_kinds_of_streams_keep_their_bytes() {
-    let health = Health { lacks_countries: true, uncounted: 1, ..Health::default() };
-    check("Health", &codec::encode(&health));
+fn kinds_of_streams_keep_their_bytes() {
     // Later protocols add kinds after these.
     for kind in Kind::ALL.into_iter().filter(|it| it.byte() <= Kind::Detour.byte()) {
         check(&format!("Kind::{kind:?}"), &[kind.byte()]);

@@ -7,9 +7,10 @@ use model::{DistributionName, NodeName, Prefix};
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
-use crate::timeline::{LATENCY_BUCKETS, Step};
 use crate::traffic::{Ended, Wanted};
 
+/// Buckets of [`Totals::latency`].
+pub const LATENCY_BUCKETS: usize = 20;
 /// The lengths of stored steps in seconds, finest first, and the days for which each is kept.
 pub const RETENTION: [(u32, u32); 3] =
     [(60, 2), (3_600, 35), (DAY, model::limits::management::HISTORY_DAYS)];
@@ -112,11 +113,11 @@ pub enum Dimension {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<u8>", into = "Vec<u8>")]
 pub struct Totals {
-    /// As [`Step::outcomes`].
+    /// Viewers' requests by [outcome](crate::timeline::OUTCOMES).
     pub outcomes: [u64; 8],
-    /// As [`Step::statuses`].
+    /// The same by status class, from 1xx to 5xx.
     pub statuses: [u64; 5],
-    /// As [`Step::latency`].
+    /// The same by [time to first byte](crate::timeline::LATENCY_BOUND).
     pub latency: [u64; LATENCY_BUCKETS],
     /// The sum of all times to first byte.
     pub latency_micros: u64,
@@ -175,19 +176,6 @@ impl Totals {
         } = self;
         let single = [latency_micros, bytes, origin_requests, origin_bytes, uncounted, unrecorded];
         outcomes.iter_mut().chain(statuses).chain(latency).chain(single)
-    }
-}
-
-impl From<&Step> for Totals {
-    fn from(step: &Step) -> Totals {
-        Totals {
-            outcomes: step.outcomes.map(u64::from),
-            statuses: step.statuses.map(u64::from),
-            latency: step.latency.map(u64::from),
-            bytes: step.bytes,
-            origin_requests: step.origin_requests.into(),
-            ..Totals::default()
-        }
     }
 }
 

@@ -13,16 +13,6 @@ const LIMITS: Limits = Limits {
     timeout: Duration::from_secs(3),
 };
 
-/// What only the node itself knows to be wrong, or to expire.
-#[derive(Serialize, Deserialize)]
-pub struct GetNodeReport;
-query!("incidents.report", GetNodeReport => NodeReport, LIMITS.with_timeout(Duration::from_millis(900)));
-
-/// The problems that the node has last found, for the metrics of others.
-#[derive(Serialize, Deserialize)]
-pub struct GetProblems;
-query!("incidents.problems", GetProblems => ProblemIds, LIMITS);
-
 /// The ids of problems, each with its site if it has one.
 pub type ProblemIds = BTreeMap<String, Option<String>>;
 
@@ -36,9 +26,10 @@ query!("incidents.sync", SyncIncidents => Vec<Incident>, LIMITS);
 pub struct Deliver(pub String, pub Message);
 query!("incidents.deliver", Deliver => Result<(), DeliveryError>, LIMITS.with_timeout(Duration::from_secs(12)));
 
-/// The response to [`GetNodeReport`].
+/// What only the node itself knows to be wrong, or to expire.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct NodeReport {
+#[serde(default)]
+pub struct OwnProblems {
     /// Sentences, by the ids of their problems.
     pub problems: BTreeMap<String, String>,
     /// The certificates in its files that expire soon.

@@ -27,6 +27,7 @@ pub mod members;
 pub mod protocol;
 pub mod log;
 pub mod query;
+pub mod report;
 pub mod origins;
 pub mod relay;
 pub mod tunnel;
@@ -35,7 +36,6 @@ pub mod images;
 pub mod backup;
 pub mod cloudfront;
 pub mod caches;
-pub mod certificates;
 pub mod limits;
 #[cfg(test)]
 mod golden;

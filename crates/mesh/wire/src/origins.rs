@@ -1,9 +1,8 @@
-//! Queries about origins: what a node has seen of them, and how fast it reaches one.
+//! Queries about origins: whether a node reaches one and how fast, and what it has seen of them.
 
 use std::time::Duration;
 
 use model::limits::URL_BYTES_MAX;
-use model::limits::origins::ORIGINS_REPORT_BYTES_MAX;
 use model::rollout::RolloutId;
 use model::{Distribution, DistributionName, NodeName, Origin};
 use serde::{Deserialize, Serialize};
@@ -12,14 +11,9 @@ use crate::query::{Limits, query};
 
 const LIMITS: Limits = Limits {
     request_bytes: 2 * URL_BYTES_MAX,
-    response_bytes: ORIGINS_REPORT_BYTES_MAX,
+    response_bytes: 1024 * 1024,
     timeout: Duration::from_secs(3),
 };
-
-/// What the node has seen of each origin of each distribution.
-#[derive(Serialize, Deserialize)]
-pub struct GetOrigins;
-query!("origin.report", GetOrigins => Vec<Seen>, LIMITS);
 
 /// How long a small request to one origin takes; none if the origin does not respond.
 #[derive(Serialize, Deserialize)]
@@ -134,11 +128,6 @@ query!("origin.probe", ProbeOrigin => bool, LIMITS);
 pub struct GetOriginRtt(pub Endpoint);
 query!("origin.rtt", GetOriginRtt => Option<Duration>, LIMITS);
 
-/// The sites for which the node has a folder or socket.
-#[derive(Serialize, Deserialize)]
-pub struct GetLocalOrigins;
-query!("origin.local", GetLocalOrigins => Vec<String>, LIMITS.with_timeout(Duration::from_secs(1)));
-
 /// The origins to which the node cannot connect, although another one can.
 #[derive(Serialize, Deserialize)]
 pub struct GetFallbacks;
@@ -152,11 +141,6 @@ pub struct Fallback {
     /// The node that connects to it.
     pub through: NodeName,
 }
-
-/// The origins for which the node has an adaptive limit that cache misses wait for.
-#[derive(Serialize, Deserialize)]
-pub struct GetOverloads;
-query!("origin.overloads", GetOverloads => Vec<Overload>, LIMITS.with_timeout(Duration::from_millis(900)));
 
 /// An origin that is overloaded, as one node sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -191,61 +175,76 @@ pub struct Warmed {
     pub try_again: bool,
 }
 
-/// What one node has seen of one origin.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
-    /// The distribution that names it.
+/// One origin. All numbers count since the nodes started.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct OriginStatus {
+    /// The site that names it.
     pub distribution: String,
     /// Its id there.
     pub origin: String,
-    /// Requests for its content that the node got, by the tier in which it was asked.
-    pub asked: [u64; 3],
-    /// Requests that the node sent to it.
-    pub sent: u64,
+    /// Its server.
+    pub server: String,
+    /// The id of its pool, if it is in one. The first member has the pool's figures for the tiers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pool: Option<String>,
+    /// Whether it is drained.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub drained: bool,
+    /// The shields that ask it: `all`, `off`, or a region. For `auto`, the region that is chosen.
+    pub shield: String,
+    /// Requests for its content, and how many of them reached it.
+    pub requests: OriginRequests,
+    /// Requests that all nodes may have in progress, if there is a limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requests_max: Option<u32>,
+    /// Requests in progress.
+    pub under_way: u64,
+    /// Requests that wait for their turn.
+    pub waiting: u64,
+    /// The p50 time to first byte of recent responses, in milliseconds, at the slowest node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency_ms: Option<f64>,
+    /// The p95 time to first byte of recent responses, at the slowest node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency_p95_ms: Option<f64>,
+    /// Whether a node reports it as failing, as `troubles` of the traffic then do.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing: bool,
+    /// The nodes that avoid it at the moment, since it fails.
+    pub avoided_by: Vec<AvoidedBy>,
+}
+
+/// Requests for the content of an origin.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct OriginRequests {
+    /// Of viewers.
+    pub viewers: u64,
+    /// Of edges to regional nodes.
+    pub regionals: u64,
+    /// To shields.
+    pub shields: u64,
+    /// To the origin itself.
+    pub origin: u64,
     /// Of these, how many failed.
     pub failed: u64,
-    /// Requests that were refused since the limit was reached.
+    /// Requests that were refused since `requests_max` was reached.
     pub refused: u64,
-    /// Requests in progress.
-    pub under_way: u32,
-    /// Requests that wait for their turn.
-    pub waiting: u32,
-    /// How many the node may have in progress, if there is a limit.
-    pub share: Option<u32>,
-    /// Why the node avoids it, if it does.
-    pub trouble: Option<Trouble>,
-    /// The time within which half of the recent responses began, and nearly all of them.
-    pub latency: Option<[Duration; 2]>,
+    /// The share of viewers' requests that the origin was spared, from 0 to 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spared: Option<f64>,
 }
 
-/// An open breaker.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trouble {
-    /// Whether a few requests are sent, to find out whether the origin works again.
-    pub is_half_open: bool,
-    /// What is wrong, as one word.
-    pub fault: String,
-}
-
-#[cfg(test)]
-mod tests {
-    use model::limits::NAME_BYTES_MAX;
-    use model::limits::origins::ORIGINS_WATCHED_MAX;
-
-    use super::*;
-    use crate::codec;
-
-    #[test]
-    fn the_longest_report_fits() {
-        let seen = Seen {
-            distribution: "d".repeat(NAME_BYTES_MAX),
-            origin: "o".repeat(NAME_BYTES_MAX),
-            share: Some(1),
-            trouble: Some(Trouble { is_half_open: true, fault: "connect-timeout".into() }),
-            latency: Some([Duration::MAX; 2]),
-            ..Seen::default()
-        };
-        let report = codec::encode(&vec![seen; ORIGINS_WATCHED_MAX + 1]);
-        assert!(report.len() <= LIMITS.response_bytes);
-    }
+/// A node that avoids an origin.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct AvoidedBy {
+    /// The node.
+    pub node: String,
+    /// `open`: it sends no requests for a moment. `half-open`: it sends a few, to find out whether
+    /// the origin works again.
+    pub state: String,
+    /// Why.
+    pub reason: String,
 }

@@ -2,7 +2,8 @@
 //! them, as a name and a body.
 //!
 //! The encoding of a released query and of its response never changes: a new form takes a new name,
-//! which older nodes answer with [`QueryError::Unsupported`].
+//! which older nodes answer with [`QueryError::Unsupported`]. A fact for operators needs no
+//! query of its own: it is a field of [the report](crate::report).
 
 use std::time::Duration;
 
@@ -21,6 +22,11 @@ pub trait Query: Serialize + DeserializeOwned + Send + Sync + 'static {
     const LIMITS: Limits;
     /// What the handler returns.
     type Response: Serialize + DeserializeOwned + Send + 'static;
+
+    /// The limits of this one.
+    fn limits(&self) -> Limits {
+        Self::LIMITS
+    }
 }
 
 macro_rules! query {
@@ -88,7 +94,7 @@ impl From<Malformed> for QueryError {
 pub struct Request {
     /// [`Query::NAME`].
     pub name: &'static str,
-    /// [`Query::LIMITS`].
+    /// [`Query::limits`].
     pub limits: Limits,
     /// The query as a message of the codec.
     pub body: Bytes,
@@ -97,7 +103,7 @@ pub struct Request {
 impl Request {
     /// Encodes the body.
     pub fn of<Q: Query>(query: &Q) -> Request {
-        Request { name: Q::NAME, limits: Q::LIMITS, body: codec::encode(query) }
+        Request { name: Q::NAME, limits: query.limits(), body: codec::encode(query) }
     }
 
     /// The frame for a peer, which responds with an encoded `Result<Bytes, QueryError>`.

@@ -1,33 +1,17 @@
 //! The recent errors of each site, from which its health is judged.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
-use model::DistributionName;
-use model::limits::FRAME_BYTES_MAX;
 use serde::{Deserialize, Serialize};
-
-use crate::query::{Limits, query};
 
 /// The time over which a site is judged, and the length of its steps.
 pub const WINDOW_SECONDS: u64 = 600;
 pub const STEP_SECONDS: u64 = 10;
-/// Sites in one response, with up to 2 KiB each.
-pub const SITES_MAX: usize = 4_000;
+/// Sites in one response, with up to 4.5 KiB each.
+pub const SITES_MAX: usize = 1_500;
 /// Failing paths that are counted for one site, and the bytes of each.
 const PATHS_MAX: usize = 6;
 const PATH_BYTES_MAX: usize = 100;
-
-const LIMITS: Limits = Limits {
-    request_bytes: 1024 * 1024,
-    response_bytes: FRAME_BYTES_MAX - 1024,
-    timeout: Duration::from_millis(900),
-};
-
-/// The counts of these sites, and of all that have had an error at this node within the window.
-#[derive(Serialize, Deserialize)]
-pub struct GetSiteErrors(pub Vec<DistributionName>);
-query!("traffic.site-errors", GetSiteErrors => Vec<(DistributionName, SiteErrors)>, LIMITS);
 
 /// What one node has counted for one site.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -193,8 +177,8 @@ mod tests {
         }
         assert_eq!(site.paths.iter().max_by_key(|it| it.weight).unwrap().path, "/cart");
         assert_eq!(site.steps.len() as u64, WINDOW_SECONDS / STEP_SECONDS);
-        let bytes = crate::codec::encode(&site).len() + 100;
-        assert!(bytes * SITES_MAX < LIMITS.response_bytes, "{bytes}");
+        let bytes = serde_json::to_vec(&site).unwrap().len() + 1_000;
+        assert!(bytes * SITES_MAX < model::limits::FRAME_BYTES_MAX, "{bytes}");
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use model::DistributionName;
 use model::behavior::PathPattern;
 use model::evidence::Evidence;
-use model::traffic::{Counts, Period, Rank, Refusals, RuleCounts};
+use model::traffic::{Counts, Period, Rank};
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
@@ -21,7 +21,7 @@ const LIMITS: Limits = Limits {
     timeout: Duration::from_millis(900),
 };
 
-/// Figures of the last minutes.
+/// Figures of the last minutes, for a node of 0.6. It would report one without them as down.
 #[derive(Serialize, Deserialize)]
 pub struct GetFigures {
     /// How many minutes.
@@ -30,19 +30,7 @@ pub struct GetFigures {
     pub by: Rank,
 }
 query!("traffic.figures", GetFigures => Figures, LIMITS);
-
-/// What [`GetFigures`] leaves out.
-#[derive(Serialize, Deserialize)]
-pub struct GetHealth {
-    /// The period for [`Health::uncounted`].
-    pub minutes: u32,
-}
-query!("traffic.health", GetHealth => Health, LIMITS);
-
-/// The issuers of JWTs whose keys an edge has lately failed to fetch.
-#[derive(Serialize, Deserialize)]
-pub struct GetKeyErrors;
-query!("traffic.key-errors", GetKeyErrors => Vec<KeyError>, LIMITS);
+const _: () = assert!(!model::protocol::has::<8>(model::protocol::OLDEST));
 
 /// Why the keys of an issuer could not be fetched.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -75,24 +63,6 @@ pub struct GetEndedOfSites {
 }
 query!("traffic.ended-of-sites", GetEndedOfSites => (Vec<Ended>, u64), Limits { request_bytes: 1024 * 1024, ..LIMITS });
 
-/// What the node did for the trace with this id.
-#[derive(Serialize, Deserialize)]
-pub struct GetHops(pub u128);
-query!("traffic.hops", GetHops => Vec<Hop>, LIMITS);
-
-/// The matches of each rule in the last minutes.
-#[derive(Serialize, Deserialize)]
-pub struct GetRuleMatches {
-    /// How many minutes.
-    pub minutes: u32,
-}
-query!("traffic.rules", GetRuleMatches => Vec<RuleCounts>, LIMITS);
-
-/// The calls of each function.
-#[derive(Serialize, Deserialize)]
-pub struct GetFunctionCalls;
-query!("traffic.function_calls", GetFunctionCalls => Vec<(String, Calls)>, LIMITS);
-
 /// One page of the requests that the node remembers, up to [`SAMPLES_MAX`].
 #[derive(Serialize, Deserialize)]
 pub struct GetEvidence {
@@ -112,17 +82,6 @@ pub struct Wanted {
     pub slower: Duration,
     /// Their path without the query.
     pub path: Option<PathPattern>,
-}
-
-/// What a node knows besides its [`Figures`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Health {
-    /// What it has refused lately.
-    pub refusals: Refusals,
-    /// Whether it is an edge without a countries file.
-    pub lacks_countries: bool,
-    /// Requests of the wanted minutes that came too fast to be counted. Only 0.5 and earlier lose any.
-    pub uncounted: u64,
 }
 
 /// What became of the calls of a function since the node was started.

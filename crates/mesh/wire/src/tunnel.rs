@@ -126,16 +126,6 @@ query!(
     Limits { request_bytes: 256, response_bytes: 16, timeout: Duration::from_secs(2) }
 );
 
-/// The nodes that the responding one reaches only through another, each with that one. Since
-/// protocol 7.
-#[derive(Serialize, Deserialize)]
-pub struct GetDetours;
-query!(
-    "detour.list",
-    GetDetours => Vec<(NodeName, NodeName)>,
-    Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_millis(900) }
-);
-
 /// The connectors that a node holds, with their states.
 #[derive(Serialize, Deserialize)]
 pub struct GetConnectorStates;

@@ -9,8 +9,8 @@ mod keys;
 mod members;
 mod origins;
 mod regions;
+mod report;
 mod rollouts;
-mod traffic;
 
 use std::sync::{Arc, OnceLock};
 
@@ -23,12 +23,11 @@ use offload::spawn_blocking;
 use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
-use wire::certificates::GetHttpsDomains;
 use wire::cloudfront::{KeepRegisteredKeys, KeepSecrets, SignedRequest};
 use wire::limits::LimitMessage;
 use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
-use wire::traffic::GetKeyErrors;
+use wire::traffic::{GetEndedOfSites, GetEvidence, SAMPLES_MAX};
 
 use crate::cluster::clock::Skew;
 use crate::data::access_keys::AccessKeys;
@@ -43,6 +42,7 @@ use crate::pki::vault::Vault;
 use crate::routing::Routing;
 use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
+use crate::system::host::Machine;
 
 /// What the handlers read.
 pub(crate) struct Sources {
@@ -85,7 +85,13 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     origins::register(&mut handlers, &node);
     regions::register(&mut handlers, &node);
     rollouts::register(&mut handlers, &node);
-    traffic::register(&mut handlers, &node.journal);
+    report::register(&mut handlers, &node);
+    handlers.add(&node.journal, |journal, query: GetEndedOfSites| async move {
+        journal.access_logs.traffic().ended(query, Machine.since_1970()).ok_or(QueryError::Busy)
+    });
+    handlers.add(&node.journal, |journal, GetEvidence { after, all_max }| async move {
+        Ok(journal.access_logs.samples().evidence(after, SAMPLES_MAX, all_max as usize))
+    });
     handlers.add(&node, |node, KeepSecrets(secrets)| async move {
         spawn_blocking(move || {
             node.access_keys.accept(secrets.into_iter().map(Into::into).collect())
@@ -97,13 +103,6 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
         let accepted = spawn_blocking(move || node.access_keys.accept(secrets));
         accepted.await.map_err(|_| QueryError::Busy)
     });
-    handlers.add(&node, |node, GetHttpsDomains(site)| async move {
-        let Some(certificates) = node.certificates.get() else { return Ok(Vec::new()) };
-        let state = node.follow.replica.state();
-        let domains = state.distribution(&site).into_iter().flat_map(|site| &site.aliases);
-        Ok(domains.filter(|it| certificates.cover(it.as_str())).cloned().collect())
-    });
-    handlers.add(&node, |node, GetKeyErrors| async move { Ok(edge::key_errors(&node.edge)) });
     handlers.add(&node, |node, request: SignedRequest| async move {
         let Some(manager) = node.manager.get() else { return Ok(None) };
         Ok(cloudfront::answer_forwarded(manager, request).await)

@@ -58,8 +58,6 @@ pub const PEER_MARGIN: Duration = Duration::from_secs(5);
 pub const CHECKS_MAX: usize = 64;
 /// Failing origins that one node names in gossip, in 250 bytes.
 pub const ORIGINS_FAILING_MAX: usize = 25;
-/// Bytes of a node's report about its origins: [`ORIGINS_WATCHED_MAX`] with long names.
-pub const ORIGINS_REPORT_BYTES_MAX: usize = 1024 * 1024;
 /// Origins whose breakers and latencies one node remembers: each takes a kilobyte.
 pub const STANDINGS_MAX: usize = 10_000;
 /// IP addresses of one origin's name that are tried.

@@ -151,7 +151,7 @@ async fn compute(
     let new = super::file::read(&world, &for_new).await?;
     let bodies = [old.body, new.body];
     let (ordinary, delta) = input::compute(&world, move |it| encode(it, &bodies, hashes)).await?;
-    world.fills.versioned.counts.add(for_new.site(), |counts| counts.computed += 1);
+    world.fills.versioned.counts.add(for_new.site(), |counts| counts.deltas_computed += 1);
     Some(Computed {
         key,
         kind: DerivedKind::Delta { ordinary_bytes: ordinary as u64 },

@@ -144,7 +144,11 @@ impl<'a> Evaluated<'a> {
         if self.representation.tags().is_kept() {
             account.detail = Some("kept");
             account.explain(|| "serves a versioned file that the origin no longer has".into());
-            self.world.fills.versioned.counts.add(self.request.site(), |counts| counts.kept += 1);
+            self.world
+                .fills
+                .versioned
+                .counts
+                .add(self.request.site(), |counts| counts.kept_responses += 1);
         }
     }
 
@@ -212,7 +216,7 @@ impl<'a> Evaluated<'a> {
         let payload = if request.method == Method::HEAD { Payload::Nothing } else { self.payload };
         if let Payload::Delta(delta) = &payload {
             world.fills.versioned.counts.add(request.site(), |counts| {
-                counts.deltas += 1;
+                counts.delta_responses += 1;
                 counts.saved_bytes += dictionary::saved_bytes(delta);
             });
         }

@@ -59,7 +59,11 @@ impl VersionedFile<'_> {
             && self.is_missing(status, &answer.head.headers)
             && policy::versioned::may_be_versioned(&VersionedFiles::Hashed(true), path)
         {
-            self.world.fills.versioned.counts.add(&site.name, |counts| counts.missing += 1);
+            self.world
+                .fills
+                .versioned
+                .counts
+                .add(&site.name, |counts| counts.missing_responses += 1);
         }
         false
     }

@@ -12,10 +12,10 @@ use crate::world::health::lock;
 #[derive(Default)]
 pub struct SiteCounts<T>(Mutex<BTreeMap<DistributionName, T>>);
 
-impl<T: Copy + Default> SiteCounts<T> {
+impl<T: Clone + Default> SiteCounts<T> {
     /// The counts of all sites that have any.
     pub fn all(&self) -> Vec<(DistributionName, T)> {
-        lock(&self.0).iter().map(|(site, counts)| (site.clone(), *counts)).collect()
+        lock(&self.0).iter().map(|(site, counts)| (site.clone(), counts.clone())).collect()
     }
 
     /// Changes those of `site`.

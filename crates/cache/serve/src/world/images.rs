@@ -1,10 +1,10 @@
 //! A node's counts of images.
 
-use wire::images::ImageCounts;
+use wire::images::ImageSite;
 
 use crate::world::counts::SiteCounts;
 
 #[derive(Default)]
 pub struct ImageWork {
-    pub counts: SiteCounts<ImageCounts>,
+    pub counts: SiteCounts<ImageSite>,
 }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use model::limits::versioned::{DELTA_INPUT_BYTES_MAX, DELTA_JOBS_MAX};
-use wire::versioned::Counts;
+use wire::versioned::VersionedSite;
 
 use crate::quota::Quota;
 use crate::world::counts::SiteCounts;
 
 pub struct Versioned {
-    pub counts: SiteCounts<Counts>,
+    pub counts: SiteCounts<VersionedSite>,
     pub(crate) jobs: Arc<Quota>,
     pub(crate) input_bytes: Arc<Quota>,
 }

@@ -46,7 +46,7 @@ fn computed(lab: &Lab) -> u64 {
     let nodes = lab.world("e1").members.mesh().view.members().to_vec();
     let counts =
         nodes.iter().flat_map(|node| lab.world(node.name.as_str()).fills.versioned.counts.all());
-    counts.map(|(_, counts)| counts.computed).sum()
+    counts.map(|(_, counts)| counts.deltas_computed).sum()
 }
 
 #[test]

@@ -8,8 +8,8 @@ use futures_util::future::join;
 use model::evidence::{Evidence, Room};
 use model::sort::CollectTree;
 use model::{NodeName, Scope, Tier, Tiers};
-use wire::caches::GetOccupancy;
 use wire::query::QueryError;
+use wire::report::Section;
 use wire::traffic::{self, GetEvidence};
 
 use crate::difference;
@@ -28,8 +28,13 @@ impl Session {
     pub async fn advice(&self, query: AdviceQuery) -> Result<AdviceReport, Error> {
         let session = self.narrowed(query.distribution.as_ref())?;
         let state = session.state();
-        let ((report, room, silent), caches) =
-            join(session.replay(), session.nodes.ask_all(&GetOccupancy)).await;
+        let ((report, room, silent), caches) = join(
+            session.replay(),
+            session.section(Section::Cache, |it| {
+                (it.cache.occupancy.unwrap_or_default(), it.refetched)
+            }),
+        )
+        .await;
         let Report { requests, hit_ratio, advice, is_truncated: truncated } = report;
         // The replay takes each edge for a cache of its own, but the disks of owners add up.
         let has_pure_edge = state.roster().any(|member| member.tiers == Tiers::only(Tier::Edge));

@@ -1,17 +1,14 @@
 //! The caches of all nodes: how full they are, and what they have of a URL.
 
-use follow::nodes::Responses;
-use futures_util::future::{join3, join4, try_join_all};
+use futures_util::future::{join, try_join_all};
 use model::{NodeName, Path, Url};
-use wire::caches::{
-    DiskStat, ENTRIES_MAX, Eviction, Explain, Find, GetEviction, GetHits, GetOccupancy, GetStat,
-    GetUsage, Stat, Tagged, Urls,
-};
+use wire::caches::{ENTRIES_MAX, Eviction, Explain, Find, Tagged, Urls};
 use wire::query::QueryError;
+use wire::report::Section;
 
 use crate::error::Error;
 use crate::session::Session;
-use crate::view::{Cache, CacheUsage, CachedEntries, CachedEntry, Caches, EvictedEntry, silent};
+use crate::view::{Cache, CacheDisk, CachedEntries, CachedEntry, Caches, EvictedEntry, silent};
 
 /// How many entries one node lists. It is asked for one more, which shows that the list is cut.
 const LISTED_MAX: usize = ENTRIES_MAX - 1;
@@ -19,33 +16,9 @@ const LISTED_MAX: usize = ENTRIES_MAX - 1;
 impl Session {
     /// The caches of all nodes.
     pub async fn caches(&self) -> Caches {
-        let nodes = &self.nodes;
-        let (stats, mut hits, mut usage, mut occupancies) = join4(
-            nodes.ask_all(&GetStat),
-            nodes.ask_all(&GetHits),
-            nodes.ask_all(&GetUsage),
-            nodes.ask_all(&GetOccupancy),
-        )
-        .await;
-        let nodes = stats.into_iter().map(|(node, stat)| {
-            let answered = stat.is_ok();
-            let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
-            let disks = disks.into_iter().map(Into::into).collect();
-            let hits = hits.remove(&node).and_then(Result::ok);
-            let occupancy = occupancies.remove(&node).and_then(Result::ok).map(|(it, _)| it);
-            let shares = usage.remove(&node).into_iter().flatten().flatten().map(CacheUsage::from);
-            let shares = shares.filter(|share| self.token.covers(&share.distribution)).collect();
-            Cache {
-                node: node.into(),
-                answered,
-                entries,
-                bytes,
-                bytes_max,
-                disks,
-                hits,
-                occupancy,
-                shares,
-            }
+        let caches = self.section(Section::Cache, |it| it.cache).await;
+        let nodes = caches.into_iter().map(|(node, cache)| {
+            cache.unwrap_or_else(|_| Cache { node: node.into(), ..Cache::default() })
         });
         Caches { nodes: nodes.collect() }
     }
@@ -54,23 +27,20 @@ impl Session {
     pub async fn cached(&self, url: &str, is_prefix: bool) -> Result<CachedEntries, Error> {
         let urls = self.urls(url, is_prefix)?;
         let found = self.nodes.for_each(|node| self.find_cached(node, &urls));
-        let evictions = async {
-            match is_prefix {
-                true => Responses::new(),
-                false => self.nodes.ask_all(&GetEviction(urls[0].clone())).await,
-            }
-        };
-        let (found, stats, evictions) = join3(found, self.nodes.ask_all(&GetStat), evictions).await;
+        let eviction = (!is_prefix).then(|| Section::Eviction(urls[0].clone()));
+        let sections = Vec::from_iter(eviction.into_iter().chain([Section::Cache]));
+        let (found, reports) = join(found, self.reports(&sections)).await;
         let mut all = CachedEntries { silent: silent(&found), ..CachedEntries::default() };
         for (node, found) in found {
             let found = found.unwrap_or_default();
-            if let Some(&Ok(Some(Eviction { seconds, hits }))) = evictions.get(&node)
+            let report = reports.get(&node).and_then(|it| it.as_ref().ok());
+            if let Some(Eviction { seconds, hits }) = report.and_then(|it| it.eviction)
                 && found.is_empty()
             {
                 all.evicted.push(EvictedEntry { node: node.to_string(), seconds, hits });
             }
-            let is_unready = |disk: &DiskStat| disk.is_loading || disk.problem.is_some();
-            if matches!(stats.get(&node), Some(Ok(stat)) if stat.disks.iter().any(is_unready)) {
+            let is_unready = |disk: &CacheDisk| disk.loading || disk.problem.is_some();
+            if report.is_some_and(|it| it.cache.disks.iter().any(is_unready)) {
                 all.disks_not_searched.push(node.to_string());
             }
             all.truncated.extend((found.len() > LISTED_MAX).then(|| node.to_string()));

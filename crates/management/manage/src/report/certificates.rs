@@ -6,8 +6,8 @@ use control::orders::{FirstIssued, RateLimit, next};
 use control::{Held, State};
 use model::sort::{self, CollectTree};
 use model::{CertificateOrigin, DistributionName, Host, NodeName, SecretName};
-use wire::certificates::GetHttpsDomains;
 use wire::gossip::Delivery;
+use wire::report::Section;
 
 use crate::error::Error;
 use crate::session::Session;
@@ -32,7 +32,7 @@ impl Session {
     /// The domains of `site` for which any edge has a certificate.
     pub async fn https_domains(&self, site: DistributionName) -> Result<HttpsDomains, Error> {
         let session = self.narrowed(Some(&site))?;
-        let responses = session.nodes.ask_all(&GetHttpsDomains(site)).await;
+        let responses = session.section(Section::HttpsDomains(site), |it| it.https_domains).await;
         let all = responses.into_values().flatten().flatten().map(|host| host.to_string());
         Ok(HttpsDomains { domains: sort::distinct(all) })
     }

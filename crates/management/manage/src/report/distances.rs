@@ -6,7 +6,8 @@ use std::time::Duration;
 use advice::Switch;
 use follow::{Peer, join_all};
 use model::{Distribution, NodeName, Origin, Region, Tier};
-use wire::origins::{Endpoint, GetOriginRtt, GetOrigins};
+use wire::origins::{Endpoint, GetOriginRtt};
+use wire::report::Section;
 
 use crate::report::advice::of_switch;
 use crate::session::Session;
@@ -75,10 +76,10 @@ impl Session {
         if lone.is_empty() || self.is_scoped() {
             return Vec::new();
         }
-        let seen = self.nodes.ask_all(&GetOrigins).await;
+        let seen = self.section(Section::Origins, |it| it.origins).await;
         let is_busy = |node: &&NodeName| {
             let origins = seen.get(*node).into_iter().flatten().flatten();
-            origins.map(|it| it.asked[Tier::Edge as usize]).sum::<u64>() >= REQUESTS_MIN
+            origins.map(|it| it.requests.viewers).sum::<u64>() >= REQUESTS_MIN
         };
         let busy =
             lone.into_iter().map(|(region, all)| (region, all.iter().filter(is_busy).count()));

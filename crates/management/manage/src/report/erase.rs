@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use futures_util::future::join;
 use model::{Host, NodeName, Scope, Url};
 use policy::rules::purges;
-use wire::caches::{Erase, IsCopyOnWrite, Urls};
+use wire::caches::{Erase, Urls};
+use wire::report::Section;
 
 use crate::error::Error;
 use crate::purges::versions;
@@ -24,7 +25,8 @@ impl Session {
             let erased = follow::join_all(all.iter().map(|urls| self.erase_on(&node, urls))).await;
             Ok(erased.into_iter().try_fold(0, |sum: u64, it| Ok(sum.saturating_add(it?))))
         });
-        let (responses, file_systems) = join(responses, self.nodes.ask_all(&IsCopyOnWrite)).await;
+        let (responses, file_systems) =
+            join(responses, self.section(Section::Cache, |it| it.is_copy_on_write)).await;
         let nodes = responses.into_iter().map(|(node, response)| {
             let sum = response.unwrap_or_else(|_| Err(SILENT.to_owned()));
             let records = *sum.as_ref().unwrap_or(&0);

@@ -48,7 +48,7 @@ impl Lifetime {
 impl Manager {
     /// What expires in the mesh's configuration, as far as this node knows.
     pub fn lifetimes(&self) -> Vec<Lifetime> {
-        self.own_session().lifetimes(&self.node_report().used_tokens)
+        self.own_session().lifetimes(&self.own_problems().used_tokens)
     }
 }
 

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use control::State;
 use control::functions::Stages;
 use model::limits::functions::TIME_ALLOWANCE;
-use wire::traffic::{Calls, GetFunctionCalls};
+use wire::report::Section;
+use wire::traffic::Calls;
 
 use crate::session::Session;
 use crate::view::{FunctionStatus, Functions, silent};
@@ -13,7 +14,8 @@ use crate::view::{FunctionStatus, Functions, silent};
 impl Session {
     /// All functions, with their calls.
     pub async fn functions(&self) -> Functions {
-        let (state, responses) = (self.state(), self.nodes.ask_all(&GetFunctionCalls).await);
+        let state = self.state();
+        let responses = self.section(Section::Functions, |it| it.functions).await;
         let mut sums = BTreeMap::<&str, Calls>::new();
         for (name, Calls { calls, failures, micros }) in responses.values().flatten().flatten() {
             let sum = sums.entry(name).or_default();

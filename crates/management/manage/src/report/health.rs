@@ -5,90 +5,111 @@ use std::collections::{BTreeMap, BTreeSet};
 use control::State;
 use control::audit::Event;
 use follow::nodes::Responses;
-use futures_util::future::{join, join3, join4};
+use futures_util::future::join;
 use model::resource::{Key, Kind};
 use model::sort::{self, CollectTree};
-use model::traffic::Rank;
 use model::{CertificateOrigin, DistributionName, LogPosition};
 use wire::query::QueryError;
-use wire::site_errors::{GetSiteErrors, SiteErrors};
-use wire::traffic::{GetFigures, GetHealth};
+use wire::report::{NodeReport, Section};
 
 use crate::diagnosis::{
     CertificateError, Diagnosis, Figures, OriginDetail, Outage, Rollback, Setup, SiteSetup,
     SlowNode, diagnose,
 };
+use crate::report::problems::{self, Healths};
 use crate::session::Session;
 use crate::view::Trouble;
-
-/// What is judged by the minute is judged by this one and the one before.
-const MINUTES: u32 = 2;
-
-type Errors = Vec<(DistributionName, SiteErrors)>;
 
 impl Session {
     /// What is wrong now, as far as the caller may know. It tells whether the `watched` sites work.
     pub(crate) async fn diagnosis(&self, watched: Vec<DistributionName>) -> Diagnosis {
-        let counted = join3(
-            self.nodes.ask_all(&GetFigures { minutes: MINUTES, by: Rank::Errors }),
-            self.nodes.ask_all(&GetHealth { minutes: MINUTES }),
-            self.site_errors(watched),
-        );
-        let of_origins = join3(self.overloads(), self.fallbacks(), self.detours());
-        let (
-            (figures, health, errors),
-            (overloads, fallbacks, detours),
-            key_errors,
-            (reported, dns),
-        ) = join4(
-            counted,
-            of_origins,
-            self.key_errors(),
-            join(self.reported_problems(), self.dns_problems()),
-        )
-        .await;
+        self.diagnosis_with(None, watched).await.0
+    }
+
+    /// The same, with the reports that it rests on. These have a further `section`.
+    pub(super) async fn diagnosis_with(
+        &self,
+        section: Option<Section>,
+        watched: Vec<DistributionName>,
+    ) -> (Diagnosis, Responses<NodeReport>) {
+        // A site's errors are judged by its requests at all nodes, also at those without an error.
+        let wanted = watched.iter().cloned().chain(self.observed().sites_with_errors.clone());
+        let sections =
+            Vec::from_iter(section.into_iter().chain([Section::Health(sort::distinct(wanted))]));
+        let (mut reports, dns) = join(self.reports(&sections), self.dns_problems()).await;
+        let counted = reports.values().flatten().flat_map(|it| &it.health.errors);
+        let with_errors = counted.filter(|(_, it)| !it.paths.is_empty());
+        let with_errors = sort::distinct(with_errors.map(|(name, _)| name.clone()));
+        for report in reports.values_mut().flatten() {
+            let is_judged =
+                |name: &_| with_errors.binary_search(name).is_ok() || watched.contains(name);
+            report.health.errors.retain(|(name, _)| is_judged(name));
+        }
+        self.observed().sites_with_errors = with_errors;
+        (self.judge(&reports, dns), reports)
+    }
+
+    fn judge(&self, reports: &Responses<NodeReport>, dns: Vec<Trouble>) -> Diagnosis {
         let state = self.log.state();
+        let own = self.state();
         let now = self.process.date().as_secs();
         let peers = self.members.peers();
-        let nodes = Vec::from_iter(figures.iter().map(|(name, figures)| {
-            let figures = figures.as_ref().ok();
-            let outages = figures.iter().flat_map(|it| it.outages.iter().cloned());
+        let of_other_release = NodeReport::default();
+        let nodes = Vec::from_iter(reports.iter().map(|(name, report)| {
+            let health = match report {
+                Ok(report) => Some(&report.health),
+                Err(QueryError::Unsupported) => Some(&of_other_release.health),
+                Err(_) => None,
+            };
+            let outages = health.into_iter().flat_map(|it| &it.outages).map(|it| Outage {
+                distribution: it.site.to_string(),
+                origin: it.origin.clone(),
+                since: it.since,
+            });
             Figures {
                 node: name.as_str(),
                 region: peers
                     .iter()
                     .find(|it| it.name == *name)
                     .map_or(&self.me.region, |it| &it.region),
-                periods: figures.map(|it| &it.periods[..]),
-                sites: figures.map_or(&[][..], |it| &it.distributions),
-                errors: errors.get(name).and_then(|it| it.as_deref().ok()).unwrap_or_default(),
-                refusals: health.get(name).and_then(|it| Some(&it.as_ref().ok()?.refusals)),
-                outages: outages
-                    .map(|(distribution, origin, since)| Outage { distribution, origin, since })
-                    .collect(),
-                functions: figures.map_or(&[][..], |it| &it.functions),
+                periods: health.map(|it| &it.figures.periods[..]),
+                sites: health.map_or(&[][..], |it| &it.figures.distributions),
+                errors: health.map_or(&[][..], |it| &it.errors),
+                refusals: health.map(|it| &it.refusals),
+                outages: outages.collect(),
+                functions: health.map_or(&[][..], |it| &it.figures.functions),
             }
         }));
-        let lacking =
-            health.iter().filter(|(_, it)| it.as_ref().is_ok_and(|it| it.lacks_countries));
+        let answered = || reports.iter().filter_map(|(name, it)| Some((name, it.as_ref().ok()?)));
+        let healths = Vec::from_iter(answered().map(|(name, it)| (name, &it.health)));
+        let lacking = answered().filter(|(_, it)| it.lacks_countries);
         let mut setup = self.setup(lacking.map(|(name, _)| name.to_string()).collect());
-        if nodes.iter().any(|it| !it.outages.is_empty()) {
-            setup.origins = self.origin_details().await;
-        }
+        setup.origins = origin_details(&state, &healths);
         setup.sites = site_setups(&state, &nodes);
         setup.rollbacks = rollbacks(&state);
         let of_log =
             self.lost_quorum().into_iter().chain(self.lost_leases()).chain(self.log_faults());
-        setup.causes = of_log.chain(key_errors).chain(overloads).collect();
-        setup.warnings = fallbacks.into_iter().chain(detours).chain(dns).chain(reported).collect();
+        setup.causes = of_log
+            .chain(problems::key_errors(&own, &healths))
+            .chain(problems::overloads(&healths))
+            .collect();
+        setup.warnings = [
+            problems::fallbacks(&own, &healths),
+            problems::detours(&healths),
+            dns,
+            self.reported_problems(&healths),
+        ]
+        .concat();
         setup.warnings.extend(state.distributions().filter_map(|site| open_guard(site)));
         setup.warnings.extend(state.distributions().filter_map(|site| {
             let what = format!("{}: {}", site.name, crate::distributions::lost_via(&state, site)?);
             Some(Trouble::new(format!("via/{}", site.name), what).of_site(site.name.as_str()))
         }));
         let mut diagnosis = diagnose(&nodes, &setup, now);
+        let of_other_release =
+            reports.iter().filter(|(_, it)| matches!(it, Err(QueryError::Unsupported)));
+        diagnosis.silent.extend(of_other_release.map(|(name, _)| name.to_string()));
         if self.is_scoped() {
-            let own = self.state();
             diagnosis.problems.retain_mut(|it| self.restrict_problem(it, &own));
         }
         diagnosis
@@ -108,24 +129,6 @@ impl Session {
             // These follow from the requests of all sites.
             None => is_own.unwrap_or(!["cpu", "slow", "refused"].contains(&problem.kind())),
         }
-    }
-
-    /// What each node has counted for the `watched` sites, and for those that have errors at any node.
-    async fn site_errors(&self, watched: Vec<DistributionName>) -> Responses<Errors> {
-        let first = self.nodes.ask_all(&GetSiteErrors(watched)).await;
-        let names =
-            sort::distinct(first.values().flatten().flatten().map(|(name, _)| name.clone()));
-        let query = &GetSiteErrors(names);
-        let first = &first;
-        let complete = |node| async move {
-            match first.get(&node) {
-                Some(Ok(found)) if found.len() < query.0.len() => {
-                    self.nodes.ask(&node, query).await.or_else(|_| Ok(found.clone()))
-                }
-                known => known.cloned().unwrap_or(Err(QueryError::Timeout)),
-            }
-        };
-        self.nodes.for_each(complete).await
     }
 
     /// What the log says about certificates and geo restrictions.
@@ -159,17 +162,21 @@ impl Session {
         }
         slow.into_values().collect()
     }
+}
 
-    async fn origin_details(&self) -> Vec<OriginDetail> {
-        let origins = self.origins().await.origins.into_iter();
-        let details = origins.map(|status| OriginDetail {
-            fault: status.avoided_by.into_iter().next().map(|node| node.reason),
-            distribution: status.distribution,
-            origin: status.origin,
-            server: status.server,
-        });
-        details.collect()
-    }
+/// The failing origins, first those that a node avoids.
+fn origin_details(state: &State, nodes: &Healths<'_>) -> Vec<OriginDetail> {
+    let details = nodes.iter().flat_map(|(_, it)| &it.outages).filter_map(|outage| {
+        Some(OriginDetail {
+            distribution: outage.site.to_string(),
+            origin: outage.origin.clone(),
+            server: state.distribution(&outage.site)?.origin_called(&outage.origin)?.route(),
+            fault: outage.fault.clone(),
+        })
+    });
+    let mut details = Vec::from_iter(details);
+    sort::by_key(&mut details, |it| it.fault.is_none());
+    details
 }
 
 /// What the log says about the sites that have errors or a failing origin.

@@ -6,7 +6,7 @@ use advice::Switch;
 use control::State;
 use model::sort::CollectTree;
 use model::{Distribution, DistributionName};
-use wire::images::GetImages;
+use wire::report::Section;
 
 use crate::report::advice::of_switch;
 use crate::session::Session;
@@ -18,7 +18,7 @@ const CONVERTIBLE_BYTES_MIN: u64 = 2_000_000;
 impl Session {
     /// The counts of the caller's sites.
     pub async fn images(&self) -> ImageReport {
-        let responses = self.nodes.ask_all(&GetImages).await;
+        let responses = self.section(Section::Images, |it| it.images).await;
         let state = self.state();
         let new = |site: &Distribution| ImageSite {
             distribution: site.name.to_string(),

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use control::State;
 use model::NodeName;
+use model::origin::ORIGIN_ID;
 use model::sort::CollectTree;
-use wire::incidents::{GetNodeReport, NodeReport};
-use wire::traffic::GetKeyErrors;
+use wire::incidents::OwnProblems;
+use wire::origins::Fallback;
+use wire::report::NodeHealth;
 
 use crate::ports::leader;
 use crate::session::{Manager, Session};
@@ -14,11 +17,14 @@ use crate::view::Trouble;
 /// The id of the problem that explains why nodes are down.
 pub(crate) const QUORUM: &str = "quorum";
 
+/// The nodes that have answered.
+pub(super) type Healths<'a> = [(&'a NodeName, &'a NodeHealth)];
+
 impl Manager {
     /// The part of this node's report that this layer knows.
-    pub fn node_report(&self) -> NodeReport {
+    pub fn own_problems(&self) -> OwnProblems {
         let observed = self.0.observed();
-        NodeReport {
+        OwnProblems {
             problems: observed.failed_deliveries.clone(),
             used_tokens: observed.used_tokens.clone(),
             expiries: Vec::new(),
@@ -79,35 +85,17 @@ impl Session {
     }
 
     /// What expires soon, and what nodes report of themselves.
-    pub(super) async fn reported_problems(&self) -> Vec<Trouble> {
-        let mut all = NodeReport::default();
-        for report in self.nodes.ask_all(&GetNodeReport).await.into_values().flatten() {
-            all.used_tokens.extend(report.used_tokens);
-            if !self.is_scoped() {
-                all.problems.extend(report.problems);
-                all.expiries.extend(report.expiries);
-            }
+    pub(super) fn reported_problems(&self, nodes: &Healths<'_>) -> Vec<Trouble> {
+        let mut all = OwnProblems::default();
+        for OwnProblems { problems, expiries, used_tokens } in
+            nodes.iter().map(|(_, it)| it.own.clone())
+        {
+            all.used_tokens.extend(used_tokens);
+            all.problems.extend(problems);
+            all.expiries.extend(expiries);
         }
         let reported = all.problems.into_iter().map(|(id, what)| Trouble::new(id, what));
         self.expiring(&all.used_tokens, all.expiries).into_iter().chain(reported).collect()
-    }
-
-    /// The issuers whose keys edges cannot fetch. Only a mesh with such rules is asked.
-    pub(super) async fn key_errors(&self) -> Vec<Trouble> {
-        let state = self.state();
-        let rules = state.distributions().flat_map(|site| site.rules.iter());
-        if !rules.filter_map(|rule| rule.jwt.as_ref()).any(|jwt| jwt.fetches_keys()) {
-            return Vec::new();
-        }
-        let all = self.nodes.ask_all(&GetKeyErrors).await.into_values().flatten().flatten();
-        let own = all.filter(|error| self.token.covers(&error.site));
-        let by_url: BTreeMap<_, _> = own.map(|it| ((it.site, it.url), it.cause)).collect_tree();
-        let trouble = |((site, url), cause): ((String, String), String)| {
-            let what =
-                format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}");
-            Trouble::new(format!("jwks/{site}/{url}"), what).of_site(&site)
-        };
-        by_url.into_iter().map(trouble).collect()
     }
 
     /// The live nodes that do not write their log.
@@ -119,4 +107,72 @@ impl Session {
         };
         live.filter_map(trouble).collect()
     }
+}
+
+/// The issuers whose keys edges cannot fetch.
+pub(super) fn key_errors(state: &State, nodes: &Healths<'_>) -> Vec<Trouble> {
+    let rules = state.distributions().flat_map(|site| site.rules.iter());
+    let is_needed = rules.filter_map(|rule| rule.jwt.as_ref()).any(|jwt| jwt.fetches_keys());
+    let all = nodes.iter().flat_map(|(_, it)| &it.key_errors).filter(|_| is_needed);
+    let by_url: BTreeMap<_, _> = all.map(|it| ((&it.site, &it.url), &it.cause)).collect_tree();
+    let troubles = by_url.into_iter().map(|((site, url), cause)| {
+        let what = format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}");
+        Trouble::new(format!("jwks/{site}/{url}"), what).of_site(site)
+    });
+    troubles.collect()
+}
+
+/// The origins at which adaptive concurrency holds cache misses back.
+pub(super) fn overloads(nodes: &Healths<'_>) -> Vec<Trouble> {
+    let mut sums = BTreeMap::<_, (u64, u64)>::new();
+    for one in nodes.iter().flat_map(|(_, it)| &it.overloads) {
+        let (limit, waiting) = sums.entry((&one.distribution, &one.origin)).or_default();
+        *limit += u64::from(one.limit);
+        *waiting += u64::from(one.waiting);
+    }
+    let lines = sums.into_iter().map(|((site, id), (limit, waiting))| {
+        let key = format!("origin-overload/{site}/{id}");
+        let id = if id == ORIGIN_ID { String::new() } else { format!("{id} ") };
+        let what = format!(
+            "the origin {id}of {site} is overloaded: adaptive concurrency limits cache misses \
+             to {limit} at once, and {waiting} wait"
+        );
+        Trouble::new(key, what).of_site(site)
+    });
+    lines.collect()
+}
+
+/// The nodes that cannot connect to an origin, although others can.
+pub(super) fn fallbacks(state: &State, nodes: &Healths<'_>) -> Vec<Trouble> {
+    let mut lines = BTreeMap::new();
+    for (node, health) in nodes {
+        for Fallback { endpoint, through } in &health.fallbacks {
+            let mut sites = state.distributions();
+            let Some(site) = sites.find(|it| it.origins.iter().any(|it| endpoint.is_of(it))) else {
+                continue;
+            };
+            let line = format!(
+                "node {node} cannot connect to the origin of {} ({}:{}), and goes through \
+                 {through}: check the origin's firewall and the node's DNS",
+                site.name, endpoint.domain_name, endpoint.port
+            );
+            let id = format!("origin-route/{node}/{}:{}", endpoint.domain_name, endpoint.port);
+            lines.insert((endpoint, node), Trouble::new(id, line).of_site(site.name.as_str()));
+        }
+    }
+    lines.into_values().collect()
+}
+
+/// The paths between two nodes that are broken, where one needs the other to reach an origin.
+pub(super) fn detours(nodes: &Healths<'_>) -> Vec<Trouble> {
+    let all = nodes.iter().flat_map(|(from, health)| {
+        health.detours.iter().map(move |(to, through)| {
+            let what = format!(
+                "node {from} cannot reach {to}, and goes through {through} to the origins \
+                 behind it: check the network and the firewalls between {from} and {to}"
+            );
+            Trouble::new(format!("path/{from}/{to}"), what)
+        })
+    });
+    all.collect()
 }

@@ -6,8 +6,7 @@ use follow::join_all;
 use futures_util::future::join;
 use model::resource::{Document, Key};
 use model::{Authority, Host, Origin, Tier, sort};
-use wire::origins::GetLocalOrigins;
-use wire::traffic::GetHealth;
+use wire::report::Section;
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
@@ -28,25 +27,23 @@ impl Session {
         let edges = self.members.peers().into_iter();
         let edges = edges.filter(|it| it.alive && it.tiers.contains(Tier::Edge)).map(|it| it.name);
         let edges_without_https = edges.filter(lacks_https).map(|it| it.to_string()).collect();
-        let health = self.nodes.ask_all(&GetHealth { minutes: 1 });
-        let (mut health, folders) = join(health, self.nodes.ask_all(&GetLocalOrigins)).await;
+        let reports = self.reports(&[Section::Capabilities]).await;
         let state = self.state();
         let local_origins = state.roster().map(|member| {
-            let sites = folders.get(&member.name).and_then(|it| it.as_ref().ok());
-            // A token for some sites learns nothing of the others.
-            let is_visible = |name: &&String| self.token.covers(name);
+            let report = reports.get(&member.name).and_then(|it| it.as_ref().ok());
             NodeLocalOrigins {
                 node: member.name.to_string(),
                 region: member.region.to_string(),
-                sites: sites.map(|all| all.iter().filter(is_visible).cloned().collect()),
+                sites: report.map(|it| it.local_origins.clone()),
             }
         });
         let is_edge = |name: &_| state.member(name).is_some_and(|it| it.tiers.contains(Tier::Edge));
-        let with_countries = health
-            .iter()
-            .filter(|(name, it)| is_edge(name) && it.as_ref().is_ok_and(|it| !it.lacks_countries));
-        let edges_with_countries = with_countries.map(|(name, _)| name.to_string()).collect();
-        health.retain(|_, health| health.as_ref().is_ok_and(|it| it.lacks_countries));
+        let edges_that = |lacks: bool| {
+            let found = reports.iter().filter(|(name, report)| {
+                is_edge(name) && report.as_ref().is_ok_and(|it| it.lacks_countries == lacks)
+            });
+            found.map(|(name, _)| name.to_string()).collect()
+        };
         let names = self
             .members
             .peers()
@@ -57,8 +54,8 @@ impl Session {
             local_origins: local_origins.collect(),
             has_certificate_authority: self.state().resource(&Key::acme()).is_some(),
             edges_without_https,
-            edges_with_countries,
-            edges_without_countries: health.keys().map(ToString::to_string).collect(),
+            edges_with_countries: edges_that(false),
+            edges_without_countries: edges_that(true),
         }
     }
 

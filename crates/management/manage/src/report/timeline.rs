@@ -9,7 +9,8 @@ use model::limits::management::HISTORY_DAYS;
 use model::sort;
 use wire::history::{BySource, DAY, GetSteps, Selection, Totals};
 use wire::query::QueryError;
-use wire::timeline::{GetLinks, GetTimeline, RESOLUTIONS};
+use wire::report::{GetReport, Json, Section};
+use wire::timeline::STEP_SECONDS;
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
@@ -85,35 +86,25 @@ impl Session {
         Ok((Selection { since, sites: self.token.distributions.clone() }, seconds))
     }
 
-    /// From the node's history, or else from its memory. Also returns whether sites may be missing.
+    /// From the node's history, but the shortest steps from its memory. Also returns whether sites may be missing.
     async fn steps_of(
         &self,
         node: NodeName,
         of: &Selection,
         step_seconds: u32,
     ) -> Result<(BySource<Series>, bool), QueryError> {
-        let seconds = self.process.date().as_secs().saturating_sub(of.since);
-        let is_in_memory = RESOLUTIONS
-            .iter()
-            .any(|it| it.seconds == step_seconds && seconds <= u64::from(it.seconds * it.steps));
-        if step_seconds >= 60 {
-            match self.nodes.ask(&node, &GetSteps(of.clone(), step_seconds)).await {
-                Err(QueryError::Refused(_)) if is_in_memory => {}
-                response => return response.map(|sources| (sources, false)),
-            }
+        if step_seconds != STEP_SECONDS {
+            return Ok((self.nodes.ask(&node, &GetSteps(of.clone(), step_seconds)).await?, false));
         }
-        let recent = self
-            .nodes
-            .ask(&node, &GetTimeline { step_seconds, distributions: of.sites.clone() })
-            .await?;
-        let series = recent.steps.iter().map(|step| (step.began, step.into())).collect();
+        let query = GetReport::of(&[Section::Timeline(of.sites.clone())]);
+        let Json(report) = self.nodes.ask(&node, &query).await?;
         let source = model::CacheKey::of(&[node.as_str().as_bytes()]).ring_point().cast_signed();
-        Ok(([(source, series)].into(), recent.is_partial))
+        Ok(([(source, report.timeline.steps)].into(), report.timeline.is_partial))
     }
 
     /// The traffic between viewers, nodes and origins.
     pub async fn links(&self) -> Links {
-        Links::of(self.nodes.ask_all(&GetLinks).await)
+        Links::of(self.section(Section::Links, |it| it.links).await)
     }
 
     /// What a reader may know of the audit trail: nothing about actors or tokens.

@@ -4,19 +4,20 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use follow::nodes::Responses;
 use futures_util::FutureExt;
-use futures_util::future::join4;
 use model::sort;
 use model::traffic::{Rank, RuleCounts};
 use model::{DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
+use wire::report::{NodeReport, Section};
 use wire::routing::GetRoute;
-use wire::timeline::GetUrls;
-use wire::traffic::{GetFigures, GetHealth, GetHops, GetRuleMatches};
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
-use crate::view::{MarkKind, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery};
+use crate::view::{
+    MarkKind, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery, silent,
+};
 
 /// The pauses before nodes are asked about a trace.
 const PAUSES_MS: [u64; 4] = [50, 100, 300, 1_000];
@@ -38,41 +39,26 @@ impl Session {
         by: Rank,
         distribution: Option<DistributionName>,
     ) -> Result<Traffic, Error> {
-        let (mut figures, health, rules, diagnosis) = join4(
-            self.nodes.ask_all(&GetFigures { minutes, by }),
-            self.nodes.ask_all(&GetHealth { minutes }),
-            self.rules(minutes),
-            self.diagnosis(Vec::new()).boxed(),
-        )
-        .await;
-        if self.is_scoped() {
-            figures.values_mut().flatten().for_each(|it| self.restrict_figures(it));
-        }
-        if let Some(distribution) = distribution {
-            // A small site has no URL among the heaviest of all.
-            for (node, urls) in self.nodes.ask_all(&GetUrls { distribution, minutes, by }).await {
-                if let (Some(Ok(figures)), Ok(urls)) = (figures.get_mut(&node), urls) {
-                    figures.urls = urls;
-                }
-            }
-        }
+        let section = Section::Traffic { minutes, by, site: distribution };
+        let (diagnosis, reports) = self.diagnosis_with(Some(section), Vec::new()).boxed().await;
+        let rules = rules(&reports);
+        let silent = silent(&reports);
         let peers = self.members.peers();
-        let figures = figures.into_iter().map(|(name, figures)| {
+        let figures = reports.into_iter().filter_map(|(name, report)| {
             let region = peers.iter().find(|peer| peer.name == name).map(|peer| &peer.region);
-            (name, region.unwrap_or(&self.me.region).clone(), figures.ok())
+            Some((name, region.unwrap_or(&self.me.region).clone(), report.ok()?.traffic))
         });
         let now = self.process.date();
         let marks = self.marks(now.saturating_sub(HOUR).as_secs(), 1).into_iter();
         let changes = marks.filter(|it| it.kind == MarkKind::Change);
         let mut changes =
             Vec::from_iter(changes.map(|it| SettingChange { at: it.at, what: it.what }));
-        let uncounted = health.into_values().flatten().map(|it| it.uncounted);
         Ok(Traffic {
             troubles: diagnosis.problems,
             changes_truncated: changes.len() > CHANGES_MAX,
             changes: changes.split_off(changes.len().saturating_sub(CHANGES_MAX)),
             rules,
-            uncounted_requests: uncounted.filter(|_| !self.is_scoped()).sum(),
+            silent,
             ..Traffic::of(figures.collect(), minutes, now)
         })
     }
@@ -87,7 +73,7 @@ impl Session {
         // Nodes record a request once its response has ended, which upper tiers notice later.
         for pause in PAUSES_MS {
             self.host.sleep(Duration::from_millis(pause)).await;
-            traced = Traced::of(status, bytes, self.nodes.ask_all(&GetHops(id)).await);
+            traced = Traced::of(status, bytes, self.section(Section::Hops(id), |it| it.hops).await);
             if traced.is_complete {
                 break;
             }
@@ -128,20 +114,18 @@ impl Session {
         let response = self.nodes.ask(&edge, &TraceSteps { url: url.to_string(), trace }).await;
         response.map_err(|error| failed(format!("{edge}: {error}")))
     }
+}
 
-    /// The matches of each rule on all nodes.
-    async fn rules(&self, minutes: u32) -> Vec<RuleCounts> {
-        let (mut sums, all) =
-            (BTreeMap::new(), self.nodes.ask_all(&GetRuleMatches { minutes }).await);
-        for one in
-            all.into_values().flatten().flatten().filter(|it| self.token.covers(&it.distribution))
-        {
-            let none = RuleCounts { matches: 0, refusals: 0, ..one.clone() };
-            let sum = sums.entry((one.distribution, one.rule)).or_insert(none);
-            (sum.matches, sum.refusals) = (sum.matches + one.matches, sum.refusals + one.refusals);
-        }
-        let mut rules: Vec<_> = sums.into_values().collect();
-        sort::by_key(&mut rules, |rule| Reverse(rule.matches));
-        rules
+/// The matches of each rule on all nodes.
+fn rules(reports: &Responses<NodeReport>) -> Vec<RuleCounts> {
+    let mut sums = BTreeMap::new();
+    for one in reports.values().flatten().flat_map(|it| &it.rules) {
+        let none = RuleCounts { matches: 0, refusals: 0, ..one.clone() };
+        let sum = sums.entry((&one.distribution, &one.rule)).or_insert(none);
+        sum.matches += one.matches;
+        sum.refusals += one.refusals;
     }
+    let mut rules: Vec<_> = sums.into_values().collect();
+    sort::by_key(&mut rules, |rule| Reverse(rule.matches));
+    rules
 }

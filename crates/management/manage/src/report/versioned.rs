@@ -6,7 +6,7 @@ use advice::Switch;
 use control::State;
 use model::sort::CollectTree;
 use model::{Distribution, DistributionName};
-use wire::versioned::GetVersioned;
+use wire::report::Section;
 
 use crate::report::advice::of_switch;
 use crate::session::Session;
@@ -18,7 +18,7 @@ const MISSING_MIN: u64 = 3;
 impl Session {
     /// The counts of the caller's sites.
     pub async fn versioned_files(&self) -> VersionedReport {
-        let responses = self.nodes.ask_all(&GetVersioned).await;
+        let responses = self.section(Section::VersionedFiles, |it| it.versioned_files).await;
         let state = self.state();
         let new = |site: &Distribution| VersionedSite {
             distribution: site.name.to_string(),
@@ -30,11 +30,11 @@ impl Session {
         for (name, counts) in responses.values().flatten().flatten() {
             let Some(known) = state.distribution(name) else { continue };
             let site = sites.entry(&known.name).or_insert_with(|| new(known));
-            site.kept_responses += counts.kept;
-            site.delta_responses += counts.deltas;
+            site.kept_responses += counts.kept_responses;
+            site.delta_responses += counts.delta_responses;
             site.saved_bytes += counts.saved_bytes;
-            site.deltas_computed += counts.computed;
-            site.missing_responses += counts.missing;
+            site.deltas_computed += counts.deltas_computed;
+            site.missing_responses += counts.missing_responses;
         }
         VersionedReport { sites: sites.into_values().collect(), silent: silent(&responses) }
     }

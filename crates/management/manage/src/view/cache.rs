@@ -2,78 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::caches::{DiskStat, SiteUsage, Tagged};
-
-use super::{CacheHits, Occupancy};
+use wire::caches::{Cache, Tagged};
 
 /// The caches of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Caches {
     /// One item for each node, by name.
     pub nodes: Vec<Cache>,
-}
-
-/// The cache of one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Cache {
-    /// Its name.
-    pub node: String,
-    /// Whether it answered; otherwise the rest is missing.
-    pub answered: bool,
-    /// Objects in memory.
-    pub entries: u64,
-    /// Bytes that they take.
-    pub bytes: u64,
-    /// Bytes that they may take.
-    pub bytes_max: u64,
-    /// Its disks.
-    pub disks: Vec<CacheDisk>,
-    /// How it has answered; missing if the node's version does not tell.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hits: Option<CacheHits>,
-    /// Its owned and duplicate copies; missing if the node's version does not tell.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub occupancy: Option<Occupancy>,
-    /// The sites with a `cache_share`, by name.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub shares: Vec<CacheUsage>,
-}
-
-/// What a site with a `cache_share` has in the cache of one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CacheUsage {
-    /// Its name.
-    pub distribution: String,
-    /// Bytes in memory; missing unless it has a share of that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub memory_bytes: Option<u64>,
-    /// Bytes on all disks; missing unless it has a share of these.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disk_bytes: Option<u64>,
-}
-
-/// A disk of a cache.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CacheDisk {
-    /// Its directory.
-    pub directory: String,
-    /// Whether the node is still finding out what is on it.
-    pub loading: bool,
-    /// Why the cache goes on without it, if it does.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub problem: Option<String>,
-    /// Objects on it.
-    pub entries: u64,
-    /// Bytes that the cache reserves there.
-    pub bytes_max: u64,
-    /// Objects read since the node was started.
-    pub reads: u64,
-    /// Bytes written since then.
-    pub written_bytes: u64,
-    /// Bytes written per day, at the rate since then.
-    pub written_bytes_per_day: u64,
-    /// Objects that were not written since then, because too many waited or the disk failed.
-    pub dropped: u64,
 }
 
 /// What the caches of all nodes have of some URLs.
@@ -185,28 +120,6 @@ pub struct Verified {
     pub next: Option<[u64; 2]>,
     /// The number of parts of this disk.
     pub parts: u64,
-}
-
-impl From<SiteUsage> for CacheUsage {
-    fn from(SiteUsage { distribution, memory_bytes, disk_bytes }: SiteUsage) -> CacheUsage {
-        CacheUsage { distribution, memory_bytes, disk_bytes }
-    }
-}
-
-impl From<DiskStat> for CacheDisk {
-    fn from(stat: DiskStat) -> CacheDisk {
-        CacheDisk {
-            directory: stat.directory,
-            loading: stat.is_loading,
-            problem: stat.problem,
-            entries: stat.entries,
-            bytes_max: stat.bytes_max,
-            reads: stat.reads,
-            written_bytes: stat.written_bytes,
-            written_bytes_per_day: stat.written_bytes_per_day,
-            dropped: stat.dropped,
-        }
-    }
 }
 
 impl CachedEntry {

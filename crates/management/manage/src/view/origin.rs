@@ -1,15 +1,12 @@
 //! What all nodes together have seen of origins.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use follow::nodes::Responses;
-use model::NodeName;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
-use model::sort;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::origins::Seen;
+use wire::origins::OriginStatus;
 
 /// The origins of all sites.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -23,98 +20,28 @@ pub struct Origins {
     pub silent: Vec<String>,
 }
 
-/// One origin. All numbers count since the nodes started.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct OriginStatus {
-    /// The site that names it.
-    pub distribution: String,
-    /// Its id there.
-    pub origin: String,
-    /// Its server.
-    pub server: String,
-    /// The id of its pool, if it is in one. The first member has the pool's figures for the tiers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub pool: Option<String>,
-    /// Whether it is drained.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub drained: bool,
-    /// The shields that ask it: `all`, `off`, or a region. For `auto`, the region that is chosen.
-    pub shield: String,
-    /// Requests for its content, and how many of them reached it.
-    pub requests: OriginRequests,
-    /// Requests that all nodes may have in progress, if there is a limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub requests_max: Option<u32>,
-    /// Requests in progress.
-    pub under_way: u64,
-    /// Requests that wait for their turn.
-    pub waiting: u64,
-    /// The p50 time to first byte of recent responses, in milliseconds, at the slowest node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub latency_ms: Option<f64>,
-    /// The p95 time to first byte of recent responses, at the slowest node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub latency_p95_ms: Option<f64>,
-    /// The nodes that avoid it at the moment, since it fails.
-    pub avoided_by: Vec<AvoidedBy>,
-}
-
-/// Requests for the content of an origin.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct OriginRequests {
-    /// Of viewers.
-    pub viewers: u64,
-    /// Of edges to regional nodes.
-    pub regionals: u64,
-    /// To shields.
-    pub shields: u64,
-    /// To the origin itself.
-    pub origin: u64,
-    /// Of these, how many failed.
-    pub failed: u64,
-    /// Requests that were refused since `requests_max` was reached.
-    pub refused: u64,
-    /// The share of viewers' requests that the origin was spared, from 0 to 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub spared: Option<f64>,
-}
-
-/// A node that avoids an origin.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-pub struct AvoidedBy {
-    /// The node.
-    pub node: String,
-    /// `open`: it sends no requests for a moment. `half-open`: it sends a few, to find out whether
-    /// the origin works again.
-    pub state: String,
-    /// Why.
-    pub reason: String,
-}
-
 impl Origins {
     /// Adds up what the nodes have seen of `all` origins. `configured` returns the settings of one,
     /// if it still exists.
     pub(crate) fn of(
-        responses: &Responses<Vec<Seen>>,
+        responses: &Responses<Vec<OriginStatus>>,
         all: usize,
-        configured: impl Fn(&Seen) -> Option<OriginStatus>,
+        configured: impl Fn(&OriginStatus) -> Option<OriginStatus>,
     ) -> Origins {
         let mut origins = BTreeMap::new();
-        for (node, response) in responses {
-            for seen in response.iter().flatten() {
-                let key = (&seen.distribution, &seen.origin);
-                if let Some(status) = origins.entry(key).or_insert_with(|| configured(seen)) {
-                    status.add(node, seen);
-                }
+        for seen in responses.values().flatten().flatten() {
+            let key = (&seen.distribution, &seen.origin);
+            if let Some(status) = origins.entry(key).or_insert_with(|| configured(seen)) {
+                add(status, seen);
             }
         }
         let mut origins: Vec<OriginStatus> = origins.into_values().flatten().collect();
         let mut pools = BTreeMap::new();
         for one in origins.iter().filter(|one| one.pool.is_some()) {
-            *pools.entry(one.pool_key()).or_default() += one.requests.origin;
+            *pools.entry(pool_key(one)).or_default() += one.requests.origin;
         }
         for one in &mut origins {
-            one.finish(pools.get(&one.pool_key()).copied().unwrap_or(one.requests.origin));
+            finish(one, pools.get(&pool_key(one)).copied().unwrap_or(one.requests.origin));
         }
         // Below the limit, only an origin that was added a moment ago can be missing.
         let unlisted =
@@ -123,66 +50,52 @@ impl Origins {
     }
 }
 
-impl OriginStatus {
-    fn add(&mut self, node: &NodeName, seen: &Seen) {
-        let requests = &mut self.requests;
-        let [viewers, regionals, shields] = seen.asked;
-        requests.viewers += viewers;
-        requests.regionals += regionals;
-        requests.shields += shields;
-        requests.origin += seen.sent;
-        requests.failed += seen.failed;
-        requests.refused += seen.refused;
-        self.under_way += u64::from(seen.under_way);
-        self.waiting += u64::from(seen.waiting);
-        if let Some([half, most]) = seen.latency.map(|both| both.map(millis))
-            && self.latency_ms.is_none_or(|known| half > known)
-        {
-            (self.latency_ms, self.latency_p95_ms) = (Some(half), Some(most));
-        }
-        if let Some(trouble) = &seen.trouble {
-            let state = if trouble.is_half_open { "half-open" } else { "open" }.to_owned();
-            let reason = trouble.fault.clone();
-            self.avoided_by.push(AvoidedBy { node: node.to_string(), state, reason });
-        }
+fn add(sum: &mut OriginStatus, seen: &OriginStatus) {
+    let requests = &mut sum.requests;
+    requests.viewers += seen.requests.viewers;
+    requests.regionals += seen.requests.regionals;
+    requests.shields += seen.requests.shields;
+    requests.origin += seen.requests.origin;
+    requests.failed += seen.requests.failed;
+    requests.refused += seen.requests.refused;
+    sum.under_way += seen.under_way;
+    sum.waiting += seen.waiting;
+    if seen.latency_ms > sum.latency_ms {
+        sum.latency_ms = seen.latency_ms;
+        sum.latency_p95_ms = seen.latency_p95_ms;
     }
-
-    fn pool_key(&self) -> (String, Option<String>) {
-        (self.distribution.clone(), self.pool.clone())
-    }
-
-    /// `sent` is the number of requests to it, or to its whole pool.
-    fn finish(&mut self, sent: u64) {
-        let viewers = self.requests.viewers;
-        let reached = sent.min(viewers) as f64 / viewers.max(1) as f64;
-        self.requests.spared = (viewers > 0).then_some(1.0 - reached);
-        sort::ascending(&mut self.avoided_by);
-    }
+    sum.failing |= seen.failing;
+    sum.avoided_by.extend_from_slice(&seen.avoided_by);
 }
 
-fn millis(duration: Duration) -> f64 {
-    (duration.as_secs_f64() * 10_000.0).round() / 10.0
+fn pool_key(status: &OriginStatus) -> (String, Option<String>) {
+    (status.distribution.clone(), status.pool.clone())
+}
+
+/// `sent` is the number of requests to the origin, or to its whole pool.
+fn finish(status: &mut OriginStatus, sent: u64) {
+    let viewers = status.requests.viewers;
+    let reached = sent.min(viewers) as f64 / viewers.max(1) as f64;
+    status.requests.spared = (viewers > 0).then_some(1.0 - reached);
 }
 
 #[cfg(test)]
 mod tests {
-    use wire::origins::Trouble;
+    use wire::origins::{AvoidedBy, OriginRequests};
 
     use super::*;
 
     #[test]
     fn the_nodes_together_say_how_much_the_origin_is_spared() {
-        let seen = |asked, sent, millis| Seen {
-            distribution: "shop".into(),
-            origin: "web".into(),
-            asked,
-            sent,
+        let seen = |[viewers, regionals, shields]: [u64; 3], origin, millis: u8| OriginStatus {
+            requests: OriginRequests { viewers, regionals, shields, origin, ..Default::default() },
             under_way: 2,
-            latency: Some([Duration::from_millis(millis); 2]),
-            ..Seen::default()
+            latency_ms: Some(millis.into()),
+            ..OriginStatus::default()
         };
-        let trouble = Trouble { is_half_open: false, fault: "status".into() };
-        let shield = Seen { trouble: Some(trouble), ..seen([0, 0, 40], 10, 80) };
+        let avoided =
+            AvoidedBy { node: "s1".into(), state: "open".into(), reason: "status".into() };
+        let shield = OriginStatus { avoided_by: vec![avoided], ..seen([0, 0, 40], 10, 80) };
         let reports = [
             ("s1".parse().unwrap(), Ok(vec![shield])),
             ("e2".parse().unwrap(), Err(wire::query::QueryError::Down)),
@@ -200,11 +113,10 @@ mod tests {
 
     #[test]
     fn requests_to_any_member_are_not_spared_its_pool() {
-        let seen = |origin: &str, viewers, sent| Seen {
-            origin: origin.into(),
-            asked: [viewers, 0, 0],
-            sent,
-            ..Seen::default()
+        let seen = |id: &str, viewers, origin| OriginStatus {
+            origin: id.into(),
+            requests: OriginRequests { viewers, origin, ..OriginRequests::default() },
+            ..OriginStatus::default()
         };
         let reports = [("e1".parse().unwrap(), Ok(vec![seen("a", 40, 10), seen("b", 0, 20)]))];
         let member = OriginStatus { pool: Some("pool".into()), ..OriginStatus::default() };

@@ -228,20 +228,17 @@ pub struct RequestFilter {
 }
 
 impl Traffic {
-    /// What the nodes said: `None` for those that did not answer.
+    /// What the nodes said.
     pub(crate) fn of(
-        told: Vec<(NodeName, Region, Option<Figures>)>,
+        told: Vec<(NodeName, Region, Figures)>,
         minutes: u32,
         now: Duration,
     ) -> Traffic {
-        let silent = told.iter().filter(|(.., figures)| figures.is_none());
-        let silent = silent.map(|(name, ..)| name.to_string()).collect();
         let since = (now.as_secs() / 60 + 1).saturating_sub(u64::from(minutes)) * 60;
         let (mut all, mut distributions, mut urls) = (Sums::new(), Sums::new(), BTreeMap::new());
         let (mut regions, mut periods) = (Sums::new(), BTreeMap::<u64, Counts>::new());
         let (mut nodes, mut totals) = (Vec::new(), Vec::new());
         for (name, region, figures) in &told {
-            let Some(figures) = figures else { continue };
             let mut recent = Counts::default();
             for period in &figures.periods {
                 periods.entry(period.began).or_default().add(&period.counts);
@@ -272,7 +269,6 @@ impl Traffic {
             totals,
             urls_truncated: urls.len() > URLS_MAX,
             urls: heaviest(urls),
-            silent,
             ..Traffic::default()
         }
     }

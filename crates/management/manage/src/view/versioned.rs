@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use wire::versioned::VersionedSite;
 
 /// What all nodes have counted since they started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -10,23 +11,4 @@ pub struct VersionedReport {
     pub sites: Vec<VersionedSite>,
     /// Nodes that did not answer: their counts are missing.
     pub silent: Vec<String>,
-}
-
-/// The counts of one site.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct VersionedSite {
-    /// Its name.
-    pub distribution: String,
-    /// Whether it has `versioned_files`.
-    pub enabled: bool,
-    /// Responses with a file that the origin no longer has.
-    pub kept_responses: u64,
-    /// Responses that were deltas.
-    pub delta_responses: u64,
-    /// Bytes by which those were smaller than with ordinary compression.
-    pub saved_bytes: u64,
-    /// Deltas that were computed.
-    pub deltas_computed: u64,
-    /// Without `versioned_files`: how often the origin had no file of a name with a hash.
-    pub missing_responses: u64,
 }

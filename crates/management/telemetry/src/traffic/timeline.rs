@@ -1,15 +1,20 @@
-//! A day of traffic in steps, in all and for each distribution.
+//! The last five minutes of traffic in steps, in all and for each distribution. Longer steps are in
+//! the history.
 //!
-//! Only steps with traffic take memory: up to 33 kB for a distribution, and under 32 MiB for all.
+//! Only steps with traffic take memory: up to 21 kB for a distribution.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use model::DistributionName;
-use wire::timeline::{RESOLUTIONS, Resolution, Step, Steps};
+use wire::history::Totals;
+use wire::timeline::{STEP_SECONDS, STEPS, Steps};
 
 use crate::sums::{DISTRIBUTIONS_MAX, SiteSums};
 
-const DAY_SECONDS: u64 = 24 * 3_600;
+const KEPT_SECONDS: u64 = STEP_SECONDS as u64 * STEPS as u64;
+
+/// Steps with their start, oldest first.
+type Series = VecDeque<(u64, Totals)>;
 
 #[derive(Default)]
 pub(super) struct Timeline {
@@ -19,99 +24,52 @@ pub(super) struct Timeline {
     overflowed_at: Option<u64>,
 }
 
-#[derive(Default)]
-struct Series {
-    /// The finest step that is being counted. It is not in `closed` yet, so that a round changes
-    /// one step, and not one of each resolution.
-    open: Option<Step>,
-    /// For each of [`RESOLUTIONS`], oldest first.
-    closed: [VecDeque<Step>; RESOLUTIONS.len()],
-}
-
 impl Timeline {
     /// Counts the requests of viewers and to origins that ended at `now`, in seconds since 1970.
     pub(super) fn add(&mut self, site: &SiteSums, now: u64) {
         if site.counts.requests + site.counts.fetches == 0 {
             return;
         }
-        let step = step_of(site);
-        self.all.step_at(now).add(&step);
+        let totals = Totals { origin_requests: site.counts.fetches, ..site.totals };
+        add(&mut self.all, now, totals);
         let Some(name) = &site.name else { return };
-        if let Some(series) = self.distributions.get_mut(name) {
-            series.step_at(now).add(&step);
-        } else if self.distributions.len() < DISTRIBUTIONS_MAX {
-            let series = self.distributions.entry(name.clone()).or_default();
-            series.step_at(now).add(&step);
+        if self.distributions.len() < DISTRIBUTIONS_MAX || self.distributions.contains_key(name) {
+            add(self.distributions.entry(name.clone()).or_default(), now, totals);
         } else {
             self.overflowed_at = Some(now);
         }
     }
 
-    /// Makes room by dropping the distributions without a request for a day.
+    /// Makes room by dropping the distributions without a recent request.
     pub(super) fn expire(&mut self, now: u64) {
-        let is_recent = |time: u64| time + DAY_SECONDS > now;
-        self.distributions.retain(|_, series| series.open.is_some_and(|it| is_recent(it.began)));
+        let is_recent = |time: u64| time + KEPT_SECONDS > now;
+        self.distributions.retain(|_, series| series.back().is_some_and(|it| is_recent(it.0)));
         self.overflowed_at = self.overflowed_at.filter(|time| is_recent(*time));
     }
 
-    /// The steps of this length, of some distributions or of all.
-    pub(super) fn steps(&self, seconds: u32, names: Option<&BTreeSet<DistributionName>>) -> Steps {
-        let Some(at) = RESOLUTIONS.iter().position(|it| it.seconds == seconds) else {
-            return Steps::default();
-        };
+    /// The steps of some distributions, or of all.
+    pub(super) fn steps(&self, names: Option<&BTreeSet<DistributionName>>) -> Steps {
         let series: Vec<&Series> = match names {
             None => vec![&self.all],
             Some(names) => names.iter().filter_map(|name| self.distributions.get(name)).collect(),
         };
-        let mut sums = BTreeMap::new();
-        for step in series.iter().flat_map(|it| it.closed[at].iter().chain(&it.open)) {
-            let began = RESOLUTIONS[at].step_of(step.began);
-            sums.entry(began).or_insert(Step { began, ..Step::default() }).add(step);
-        }
         let is_missing = names.is_some_and(|names| names.len() > series.len());
-        let newest = sums.into_values().rev().take(RESOLUTIONS[at].steps as usize + 1);
-        Steps {
-            steps: newest.rev().collect(),
-            is_partial: is_missing && self.overflowed_at.is_some(),
+        let mut steps = BTreeMap::<_, Totals>::new();
+        for (began, totals) in series.into_iter().flatten() {
+            steps.entry(*began).or_default().add(*totals);
         }
+        Steps { steps, is_partial: is_missing && self.overflowed_at.is_some() }
     }
 }
 
-impl Series {
-    /// The open step. If the clock was set back, that is still the latest one.
-    fn step_at(&mut self, now: u64) -> &mut Step {
-        let began = RESOLUTIONS[0].step_of(now);
-        if let Some(done) = self.open.take_if(|open| open.began < began) {
-            for (steps, resolution) in self.closed.iter_mut().zip(RESOLUTIONS) {
-                append(steps, resolution, &done);
-            }
-        }
-        self.open.get_or_insert_with(|| Step { began, ..Step::default() })
+/// If the clock was set back, the latest step goes on.
+fn add(series: &mut Series, now: u64, totals: Totals) {
+    let began = now - now % u64::from(STEP_SECONDS);
+    if let Some((_, last)) = series.back_mut().filter(|(last, _)| *last >= began) {
+        return last.add(totals);
     }
-}
-
-fn append(steps: &mut VecDeque<Step>, resolution: Resolution, step: &Step) {
-    let began = resolution.step_of(step.began);
-    if let Some(last) = steps.back_mut().filter(|last| last.began == began) {
-        return last.add(step);
-    }
-    if steps.len() == resolution.steps as usize {
-        steps.pop_front();
-    }
-    // Doubling the capacity would exceed the memory bound.
-    steps.reserve_exact(1);
-    steps.push_back(Step { began, ..*step });
-}
-
-fn step_of(SiteSums { counts, totals, .. }: &SiteSums) -> Step {
-    Step {
-        began: 0,
-        outcomes: totals.outcomes.map(|count| count as u32),
-        statuses: totals.statuses.map(|count| count as u32),
-        latency: totals.latency.map(|count| count as u32),
-        origin_requests: counts.fetches as u32,
-        bytes: totals.bytes,
-    }
+    series.retain(|(time, _)| time + KEPT_SECONDS >= began);
+    series.push_back((began, totals));
 }
 
 #[cfg(test)]
@@ -144,36 +102,32 @@ mod tests {
     }
 
     #[test]
-    fn every_resolution_counts_each_request_once() {
+    fn each_request_counts_once() {
         let mut timeline = Timeline::default();
         for second in 0..200 {
             timeline.add(&request("shop", 200, false), NOON + second);
             timeline.add(&request("blog", 404, true), NOON + second);
         }
-        for (seconds, len) in [(5, 40), (60, 4), (900, 1)] {
-            let sum = |names: Option<&BTreeSet<_>>| {
-                let (steps, mut sum) = (timeline.steps(seconds, names).steps, Step::default());
-                assert_eq!(steps.len(), len);
-                steps.iter().for_each(|step| sum.add(step));
-                (sum.statuses, sum.origin_requests)
-            };
-            assert_eq!(sum(None), ([0, 200, 0, 200, 0], 200));
-            assert_eq!(sum(Some(&only("shop"))), ([0, 200, 0, 0, 0], 0));
-        }
+        let sum = |names: Option<&BTreeSet<_>>| {
+            let steps = timeline.steps(names).steps;
+            let mut sum = Totals::default();
+            assert_eq!(steps.len(), 40);
+            steps.into_values().for_each(|step| sum.add(step));
+            (sum.statuses, sum.origin_requests)
+        };
+        assert_eq!(sum(None), ([0, 200, 0, 200, 0], 200));
+        assert_eq!(sum(Some(&only("shop"))), ([0, 200, 0, 0, 0], 0));
     }
 
     #[test]
-    fn two_busy_days_keep_one_day_within_the_memory_bound() {
+    fn busy_hour_keeps_five_minutes_within_the_memory_bound() {
         let mut timeline = Timeline::default();
-        for second in (0..2 * DAY_SECONDS).step_by(5) {
+        for second in 0..3_600 {
             timeline.add(&request("shop", 200, false), NOON + second);
         }
-        let day = timeline.steps(900, None).steps;
-        assert_eq!((day.len(), day[0].began), (96, NOON + DAY_SECONDS));
-        assert!(day.iter().all(|step| step.statuses[1] == 180));
-        let steps: usize = timeline.all.closed.iter().map(VecDeque::capacity).sum();
-        let bytes = size_of::<Series>() + steps * size_of::<Step>();
-        assert!(bytes * (DISTRIBUTIONS_MAX + 1) < 32 << 20, "{bytes} for each");
+        assert!(timeline.steps(None).steps.into_keys().eq((NOON + 3_295..NOON + 3_600).step_by(5)));
+        let bytes = timeline.all.capacity() * size_of::<(u64, Totals)>();
+        assert!(bytes < 21_000, "{bytes} for each");
     }
 
     #[test]
@@ -182,13 +136,13 @@ mod tests {
         for number in 0..DISTRIBUTIONS_MAX {
             timeline.add(&request(&format!("s{number}"), 200, false), NOON);
         }
-        assert!(!timeline.steps(5, Some(&only("late"))).is_partial);
+        assert!(!timeline.steps(Some(&only("late"))).is_partial);
         timeline.add(&request("late", 500, false), NOON);
-        assert!(timeline.steps(5, Some(&only("late"))).is_partial);
-        assert_eq!(timeline.steps(5, None).steps[0].statuses[4], 1);
-        timeline.expire(NOON + DAY_SECONDS);
-        timeline.add(&request("late", 500, false), NOON + DAY_SECONDS);
-        let late = timeline.steps(5, Some(&only("late")));
+        assert!(timeline.steps(Some(&only("late"))).is_partial);
+        assert_eq!(timeline.steps(None).steps[&NOON].statuses[4], 1);
+        timeline.expire(NOON + KEPT_SECONDS);
+        timeline.add(&request("late", 500, false), NOON + KEPT_SECONDS);
+        let late = timeline.steps(Some(&only("late")));
         assert_eq!((late.steps.len(), late.is_partial), (1, false));
     }
 }

@@ -3,7 +3,9 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::future::pending;
-use wire::caches::{Erase, GetHits, GetStat, Urls};
+use wire::caches::{Erase, Urls};
+use wire::members::IsRelayPaused;
+use wire::origins::GetFallbacks;
 
 use super::*;
 
@@ -41,7 +43,7 @@ impl Nodes for Stalled {
 fn handlers() -> Handlers {
     let mut handlers = Handlers::default();
     handlers.add(&Arc::new(3), |records, Erase(_)| ready(Ok(Ok(*records))));
-    handlers.add(&Arc::new(()), |_, GetStat| ready(Err(QueryError::Busy)));
+    handlers.add(&Arc::new(()), |_, IsRelayPaused| ready(Err(QueryError::Busy)));
     handlers
 }
 
@@ -64,14 +66,14 @@ fn every_member_has_a_response_or_a_reason() {
     let [dead, garbled, slow] = errors;
     assert_eq!(responses, [dead, garbled, Ok(Ok(3)), slow]);
     let good = "good".parse().unwrap();
-    assert_eq!(now(nodes.ask(&good, &GetStat)), Err(QueryError::Busy));
-    assert_eq!(now(nodes.ask(&good, &GetHits)), Err(QueryError::Unsupported));
+    assert_eq!(now(nodes.ask(&good, &IsRelayPaused)), Err(QueryError::Busy));
+    assert_eq!(now(nodes.ask(&good, &GetFallbacks)), Err(QueryError::Unsupported));
 }
 
 #[test]
 fn the_number_of_concurrent_queries_is_limited() {
     let stalled = Stalled(AtomicUsize::new(0));
-    assert!((&stalled as &dyn Nodes).ask_all(&GetStat).now_or_never().is_none());
+    assert!((&stalled as &dyn Nodes).ask_all(&IsRelayPaused).now_or_never().is_none());
     assert_eq!(stalled.0.into_inner(), CONCURRENCY);
 }
 

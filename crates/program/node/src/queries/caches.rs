@@ -9,13 +9,11 @@ use std::sync::Arc;
 use follow::Purpose;
 use follow::nodes::Handlers;
 use manage::view::Verified;
-use model::Host;
 use offload::spawn_blocking;
 use storage::{Condition, DiskStatus, Store};
 use wire::caches::{
-    CountPurge, DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits,
-    GetOccupancy, GetStat, GetUsage, Hits, IsCopyOnWrite, NAMES_BYTES_MAX, PlanPurge, SiteUsage,
-    Stat, Tagged, Urls,
+    Cache, CacheDisk, CacheUsage, CountPurge, ENTRIES_MAX, Erase, Explain, Find, Hits,
+    NAMES_BYTES_MAX, PlanPurge, Tagged, Urls,
 };
 use wire::transfer::{HandOver, HandedOver};
 
@@ -24,17 +22,6 @@ use super::Sources;
 const DAY: f64 = 86_400.0;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
-    handlers.add(&node.store, |store, GetStat| async move { Ok(stat(&store)) });
-    handlers.add(&node.store, |store, GetUsage| async move { Ok(usage(&store)) });
-    handlers.add(&node.store, |store, IsCopyOnWrite| async move { Ok(store.is_copy_on_write()) });
-    handlers.add(node, |node, GetOccupancy| async move {
-        Ok((node.store.occupancy(), node.world.fills.refetches.totals()))
-    });
-    handlers.add(node, |node, GetHits| async move { Ok(hits(&node)) });
-    handlers.add(&node.store, |store, GetEviction(Urls { host, path, .. })| async move {
-        let evicted = store.memory().evicted(host.as_ref().map_or("", Host::as_str), &path);
-        Ok(evicted.map(|storage::Eviction { ago, hits }| Eviction { seconds: ago.as_secs(), hits }))
-    });
     handlers.add(node, |node, Find { urls, max }| async move {
         Ok(find(node, urls, max).await.into_iter().map(|(held, _)| held).collect())
     });
@@ -45,7 +32,7 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         if node.world.ledger.state().draining_since(&node.world.name).is_none() {
             return Err(wire::query::QueryError::Refused("it is not drained".into()));
         }
-        let Stat { entries, disks, .. } = stat(&node.store);
+        let Cache { entries, disks, .. } = status(&node);
         let entries = entries + disks.iter().map(|disk| disk.entries).sum::<u64>();
         Ok(HandedOver { entries, ..serve::hand_over(&node.world, request).await })
     });
@@ -58,17 +45,22 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     });
 }
 
-fn stat(store: &Store) -> Stat {
-    let memory = store.memory();
-    Stat {
+pub(super) fn status(node: &Sources) -> Cache {
+    let memory = node.store.memory();
+    Cache {
+        node: node.world.name.to_string(),
+        answered: true,
         entries: memory.len() as u64,
         bytes: memory.bytes(),
         bytes_max: memory.bytes_max(),
-        disks: store.disks().into_iter().map(disk).collect(),
+        disks: node.store.disks().into_iter().map(disk).collect(),
+        hits: Some(hits(node)),
+        occupancy: Some(node.store.occupancy()),
+        shares: usage(&node.store),
     }
 }
 
-fn usage(store: &Store) -> Vec<SiteUsage> {
+fn usage(store: &Store) -> Vec<CacheUsage> {
     let mut all = BTreeMap::<_, [Option<u64>; 2]>::new();
     for (name, bytes) in store.memory().usage() {
         all.entry(name).or_default()[0] = Some(bytes);
@@ -76,7 +68,7 @@ fn usage(store: &Store) -> Vec<SiteUsage> {
     for (name, bytes) in store.disk_usage() {
         all.entry(name).or_default()[1] = Some(bytes);
     }
-    let all = all.into_iter().map(|(name, [memory_bytes, disk_bytes])| SiteUsage {
+    let all = all.into_iter().map(|(name, [memory_bytes, disk_bytes])| CacheUsage {
         distribution: name.to_string(),
         memory_bytes,
         disk_bytes,
@@ -131,13 +123,13 @@ pub(crate) fn verify(store: &Store, disk: u64, part: u64) -> Result<Verified, St
     })
 }
 
-fn disk(status: DiskStatus) -> DiskStat {
+fn disk(status: DiskStatus) -> CacheDisk {
     let DiskStatus { directory, condition, bytes, entries, reads, written_bytes, uptime, dropped } =
         status;
     let per_day = written_bytes as f64 * DAY / uptime.as_secs_f64().max(3_600.0);
-    DiskStat {
+    CacheDisk {
         directory: directory.display().to_string(),
-        is_loading: condition == Condition::Loading,
+        loading: condition == Condition::Loading,
         problem: match condition {
             Condition::Resting(problem) => Some(problem),
             Condition::Loading | Condition::Ready => None,

@@ -1,25 +1,24 @@
 //! Answers queries about this node's own problems, and sends notifications.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use follow::nodes::Handlers;
 use manage::Manager;
 use model::resource::{Document, Kind};
 use offload::spawn_blocking;
 use storage::Condition;
-use wire::incidents::{Deliver, GetNodeReport, GetProblems, NodeReport, SyncIncidents};
+use tokio::time::timeout;
+use wire::incidents::{Deliver, Expiry, OwnProblems, SyncIncidents};
 use wire::query::QueryError;
 
 use super::Sources;
 use crate::system::host::Machine;
 
+/// A disk that hangs must not keep the rest of the report back.
+const READ_TIMEOUT: Duration = Duration::from_millis(400);
+
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
-    handlers.add(node, |node, GetNodeReport| async move {
-        spawn_blocking(move || report(&node)).await.map_err(|_| QueryError::Busy)
-    });
-    handlers.add(node, |node, GetProblems| async move {
-        node.manager.get().map(Manager::last_problems).ok_or(QueryError::Busy)
-    });
     handlers.add(node, |node, SyncIncidents(more)| async move {
         spawn_blocking(move || node.incidents.merge(more)).await.map_err(|_| QueryError::Busy)
     });
@@ -42,9 +41,9 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     });
 }
 
-fn report(node: &Sources) -> NodeReport {
+pub(super) fn own_problems(node: &Sources) -> OwnProblems {
     let name = &node.world.name;
-    let mut report = node.manager.get().map(Manager::node_report).unwrap_or_default();
+    let mut report = node.manager.get().map(Manager::own_problems).unwrap_or_default();
     if let Some(cause) = node.journal.history.problem() {
         report.problems.insert(
             format!("history/{name}"),
@@ -61,7 +60,14 @@ fn report(node: &Sources) -> NodeReport {
             format!("node {name} serves without its disk {directory}: {cause}"),
         );
     }
+    report
+}
+
+/// The certificates in this node's files that expire soon.
+pub(super) async fn expiries(node: &Sources) -> Vec<Expiry> {
+    let files = node.certificate_files.clone();
+    let read = timeout(READ_TIMEOUT, spawn_blocking(move || files.lifetimes())).await;
     let now = Machine.since_1970().as_secs();
-    let ending = node.certificate_files.lifetimes().into_iter().filter(|it| it.ends_soon(now));
-    NodeReport { expiries: ending.map(|it| it.expiry).collect(), ..report }
+    let lifetimes = read.into_iter().flatten().flatten();
+    lifetimes.filter(|it| it.ends_soon(now)).map(|it| it.expiry).collect()
 }

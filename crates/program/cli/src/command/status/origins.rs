@@ -94,6 +94,9 @@ fn troubles(one: &OriginStatus) -> Vec<String> {
         let why = why.map_or(reason.to_owned(), |fault| fault.to_string());
         lines.push(format!("{how} by {}: {why}", few(&nodes)));
     }
+    if one.failing && lines.is_empty() {
+        lines.push("fails: see `shoal top`".to_owned());
+    }
     if one.waiting > 0 {
         lines.push(format!("limit reached: {} wait", count(one.waiting, "request", "requests")));
     }
@@ -142,6 +145,7 @@ mod tests {
             waiting: 0,
             latency_ms: Some(40.2),
             latency_p95_ms: Some(118.0),
+            failing: false,
             avoided_by: Vec::new(),
         }
     }

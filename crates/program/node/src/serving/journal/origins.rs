@@ -108,12 +108,11 @@ impl Origins {
         })
     }
 
-    /// When an origin of `site` last answered, in seconds since 1970. Unlike the counts of viewers'
+    /// When an origin of `site` last answered. Unlike the counts of viewers'
     /// requests, this knows of refreshes in the background.
-    pub(crate) fn answered_at(&self, site: &DistributionName) -> Option<u64> {
+    pub(crate) fn answered_at(&self, site: &DistributionName) -> Option<Moment> {
         let listed = self.listed.load();
-        let latest = listed.get(site)?.values().filter_map(|it| it.seen().answered_at).max()?;
-        Some(Machine.since_1970().saturating_sub(Machine.now().since(latest)).as_secs())
+        listed.get(site)?.values().filter_map(|it| it.seen().answered_at).max()
     }
 
     /// Reviews all origins once a second, for as long as the node runs.
