@@ -23,13 +23,12 @@ pub(crate) enum Described {
     Answer(Box<Response>),
 }
 
-/// Describes `request`. A fragment keeps the version of the distribution that its `page` has.
+/// Describes `request`, which has no parent.
 #[inline]
 pub(crate) fn describe(
     edge: &Edge,
     mut request: Request,
     kind: Kind,
-    page: Option<&Arc<Distribution>>,
     account: &mut Account,
 ) -> Result<Described, Refusal> {
     let world = &*edge.world;
@@ -62,10 +61,10 @@ pub(crate) fn describe(
         headers.insert(MAX_FORWARDS, HeaderValue::from(0));
     }
     let expectation = caching::meet_expectation(headers);
-    if edge.rehearsals.has_any() && kind != Kind::Fragment {
+    if edge.rehearsals.has_any() {
         account.observation = edge.rehearsals.observe(world, &host, &request);
     }
-    let resolved = resolve(exact.or_else(|| state.alias_for(&host)), &host, path, page, account)?;
+    let resolved = resolve(exact.or_else(|| state.alias_for(&host)), &host, path, account)?;
     if state.first_site_bypasses_guards()
         && state.alias_for(&host).is_some_and(|(alias, _)| alias.as_str() == "*")
     {
@@ -115,7 +114,6 @@ fn resolve(
     found: Option<(&Host, &Arc<Distribution>)>,
     host: &Host,
     path: Path,
-    page: Option<&Arc<Distribution>>,
     account: &mut Account,
 ) -> Result<Resolved, Refusal> {
     let Some((alias, distribution)) = found else {
@@ -123,14 +121,16 @@ fn resolve(
         account.path = Some(path);
         return Err(Refusal::UnknownHost);
     };
-    let distribution = page.filter(|page| page.name == distribution.name).unwrap_or(distribution);
-    let asked = Attributes {
-        distribution: distribution.name.clone(),
-        // All cached responses of an alias share one copy of its name.
-        host: if alias == host { alias.clone() } else { host.clone() },
-        path: policy::asked(distribution, path),
-    };
-    let resolved = Resolved::of(distribution.clone(), Arc::new(asked));
+    // All cached responses of an alias share one copy of its name.
+    let resolved = url_in(distribution, if alias == host { alias } else { host }, path);
     account.note(&resolved);
     Ok(resolved)
+}
+
+/// The URL with this `host` and `path` in one version of a `site`.
+#[inline]
+pub(crate) fn url_in(site: &Arc<Distribution>, host: &Host, path: Path) -> Resolved {
+    let path = policy::asked(site, path);
+    let url = Attributes { distribution: site.name.clone(), host: host.clone(), path };
+    Resolved::of(site.clone(), Arc::new(url))
 }

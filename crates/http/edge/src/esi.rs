@@ -14,47 +14,27 @@ use bytes::Bytes;
 use caching::Coding;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
-use http::header::{
-    ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, IF_MATCH, IF_MODIFIED_SINCE,
-    IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, RANGE,
-};
-use http::{HeaderMap, HeaderName, Method, StatusCode};
+use http::header::CONTENT_ENCODING;
+use http::{HeaderMap, Method, StatusCode};
+use model::Authority;
 use model::fields::stored;
 use model::limits::CHUNK_BYTES_MAX;
-use model::{Authority, RequestHeaders, Viewer};
 use policy::esi::Source;
 use ports::resolved::Resolved;
-use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, Handshake, body};
+use ports::{Account, Body, BodyError, BodyStream, Chunk, body};
 use serve::respond::encode;
-use serve::{Delivery, Headers, Parts, Request, Response, World};
+use serve::{Delivery, Headers, Parts, Response, World};
 
 use crate::Edge;
 use crate::refusal::Refusal;
+use crate::subrequest::Parent;
 
 use page::{EsiError, Page};
-
-/// Request headers that are about the page or the request's body, and not about a fragment.
-static OF_THE_PAGE: [HeaderName; 10] = [
-    ACCEPT_ENCODING,
-    CONTENT_ENCODING,
-    CONTENT_LENGTH,
-    CONTENT_TYPE,
-    IF_MATCH,
-    IF_MODIFIED_SINCE,
-    IF_NONE_MATCH,
-    IF_RANGE,
-    IF_UNMODIFIED_SINCE,
-    RANGE,
-];
 
 /// What the fragments of a page are requested with.
 pub(crate) struct Context {
     pub(crate) resolved: Resolved,
-    pub(crate) scheme: policy::Scheme,
-    pub(crate) port: Option<u16>,
-    pub(crate) viewer: Viewer,
-    pub(crate) headers: RequestHeaders,
-    pub(crate) handshake: Option<Arc<Handshake>>,
+    pub(crate) parent: Parent,
 }
 
 /// The next pieces of a page.
@@ -63,7 +43,7 @@ type Pieces = BoxStream<'static, Result<Vec<Bytes>, EsiError>>;
 impl Context {
     /// The page for `response`, which [is a template](is_template).
     pub(crate) async fn assemble(
-        mut self,
+        self,
         edge: &Arc<Edge>,
         mut response: Response,
         account: &Account,
@@ -81,11 +61,8 @@ impl Context {
         if is_head {
             return Ok(Response::new(status, headers, Body::Empty));
         }
-        OF_THE_PAGE.iter().for_each(|name| drop(self.headers.remove(name)));
-        // The limits on headers are for those that a fragment's request has.
-        self.headers = self.headers.shared().into();
         let Resolved { requested_url, .. } = &self.resolved;
-        let authority = Authority { host: requested_url.host.clone(), port: self.port };
+        let authority = Authority { host: requested_url.host.clone(), port: self.parent.port };
         let source = Source { authority, path: requested_url.path.clone() };
         let page = Page::new(edge.clone(), self);
         let template = page.read(response).await.map_err(refuse)?;
@@ -111,28 +88,10 @@ impl Context {
         caching::encodable(status, headers, None).ok().filter(|()| may_compress)?;
         caching::add_vary(headers);
         // Any fragment may be private.
-        let coding = caching::negotiate(&self.headers, &behavior.cache_policy);
-        let coding = coding.filter(|_| !caching::is_cross_site(&self.headers))?;
+        let coding = caching::negotiate(&self.parent.headers, &behavior.cache_policy);
+        let coding = coding.filter(|_| !caching::is_cross_site(&self.parent.headers))?;
         caching::encode_fields(headers, coding);
         Some(coding)
-    }
-
-    /// The viewer's request for a fragment. It has no connection that an origin could authenticate.
-    fn request(&self, source: &Source) -> Request {
-        Request {
-            version: http::Version::HTTP_11,
-            method: Method::GET,
-            scheme: self.scheme,
-            channel: Channel::default(),
-            handshake: self.handshake.clone(),
-            host: source.authority.to_string(),
-            target: source.path.to_string(),
-            headers: self.headers.clone(),
-            body: Body::Empty,
-            websocket: None,
-            viewer: self.viewer,
-            interim: None,
-        }
     }
 }
 

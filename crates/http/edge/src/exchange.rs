@@ -39,7 +39,7 @@ pub(crate) fn handle_as(
     request: Request,
     kind: Kind,
 ) -> ResponseFuture {
-    let described = describe(edge, request, kind, None, &mut account);
+    let described = describe(edge, request, kind, &mut account);
     let progress = Progress::default();
     let exchange =
         Exchange { edge: edge.clone(), account, progress, handler: Handler::Edge, refusal: None };

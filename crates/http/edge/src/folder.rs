@@ -20,9 +20,10 @@ use serve::Response;
 use crate::decision::Decision;
 use crate::execute::execute;
 use crate::refusal::Refusal;
-use crate::request::{Kind, SentUrl, ViewerRequest};
-use crate::snapshot::{Original, Snapshot};
+use crate::request::{Kind, ViewerRequest};
+use crate::snapshot::Snapshot;
 use crate::steps::{Context, Progress};
+use crate::subrequest::{Parent, subrequest};
 use crate::{Edge, rules};
 
 /// The value of [`TARGET`] in a request that passes for a target.
@@ -169,7 +170,7 @@ async fn request(
 
 fn describe(
     parent: &Snapshot,
-    viewer: &Original,
+    viewer: &Parent,
     target: &Target,
     purpose: &'static str,
 ) -> Option<Box<ViewerRequest>> {
@@ -177,12 +178,13 @@ fn describe(
     let query = viewer.url.target.split_once('?').map(|(_, query)| query);
     let path = target.path.with_query(query);
     let requested = &parent.in_folder.as_ref()?.requested_url.path;
-    let sent = match target.is_page_of(requested) {
-        true => viewer.url.clone(),
-        false => SentUrl { host: viewer.url.host.clone(), target: path.to_string() },
-    };
-    let mut headers = viewer.headers.clone();
-    headers.remove(TARGET);
+    let mut viewer = viewer.clone();
+    if !target.is_page_of(requested) {
+        viewer.url.target = path.to_string();
+    }
+    let resolved = rules::rewrite(&parent.resolved, path).with_earlier([]);
+    let mut request = subrequest(viewer, Kind::FolderTarget, resolved);
+    let headers = &mut request.headers;
     if target.is_passed || has_own_tags(&parent.resolved.distribution, requested, &target.path) {
         headers.insert(TARGET, HeaderValue::from_static(purpose));
     }
@@ -191,17 +193,7 @@ fn describe(
             [IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE];
         conditions.into_iter().chain([RANGE]).for_each(|name| drop(headers.remove(name)));
     }
-    let resolved = rules::rewrite(&parent.resolved, path).with_earlier([]);
-    Some(Box::new(ViewerRequest {
-        method: parent.method.clone(),
-        port: parent.port,
-        handshake: viewer.handshake.clone(),
-        viewer: Some(viewer.viewer),
-        allowed_io: viewer.allowed_io,
-        sent,
-        headers,
-        ..ViewerRequest::internal(Kind::FolderTarget, resolved, parent.scheme)
-    }))
+    Some(request)
 }
 
 /// Whether a response redirects the viewer to the path that it has requested.

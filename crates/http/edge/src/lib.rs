@@ -29,6 +29,7 @@ mod purge;
 
 // The decision.
 mod decision;
+mod subrequest;
 mod snapshot;
 mod steps;
 

@@ -12,17 +12,18 @@ use futures_util::future::BoxFuture;
 use http::Method;
 use model::behavior::ViewerProtocolPolicy;
 use model::limits::origins::PAGE_HOSTS_MAX;
-use model::{Attributes, Distribution, DistributionName, Host, Moment, Path, Tier};
+use model::{Distribution, DistributionName, Host, Moment, Path, Tier};
 use policy::Scheme;
 use ports::Account;
 use ports::account::Verdict;
-use ports::resolved::Resolved;
 use serve::lock;
 
 use crate::decision::Decision;
+use crate::describe::url_in;
 use crate::execute::execute;
 use crate::request::{Kind, ViewerRequest};
 use crate::steps::{Context, Progress};
+use crate::subrequest::{Parent, subrequest};
 use crate::{Edge, warm};
 
 const TICK: Duration = Duration::from_secs(1);
@@ -176,15 +177,8 @@ async fn refresh(edge: Arc<Edge>, site: DistributionName, mut pages: Vec<Page>) 
 
 /// Requests `page` as an error does. Returns the longest pause after that.
 async fn look_up(edge: &Arc<Edge>, Page { site, base, path, .. }: &Page) -> Duration {
-    let asked = Attributes {
-        distribution: site.name.clone(),
-        host: base.host.clone(),
-        path: policy::asked(site, path.clone()),
-    };
-    let resolved = Resolved::of(site.clone(), Arc::new(asked));
-    let mut request = Box::new(ViewerRequest::internal(Kind::ErrorPage, resolved, base.scheme));
-    request.port = base.port;
-    request.allowed_io = &[];
+    let parent = Parent::anonymous(base.scheme, base.port, &[]);
+    let mut request = subrequest(parent, Kind::ErrorPage, url_in(site, &base.host, path.clone()));
     request.headers.metadata.is_background = true;
     let mut account = Account::open(edge.world.host.now(), Tier::Edge, Method::GET);
     let mut progress = Progress::default();

@@ -92,7 +92,7 @@ pub(crate) async fn predict(edge: &Arc<Edge>, request: Request, given: Assumptio
     account.record = Some(Box::default());
     let mut described = None;
     let mut page_status = None;
-    let action = match describe(edge, request, Kind::Viewer, None, &mut account) {
+    let action = match describe(edge, request, Kind::Viewer, &mut account) {
         Ok(Described::Request(mut request)) => {
             request.allowed_io = given.allowed_io;
             let mut progress = Progress::default();

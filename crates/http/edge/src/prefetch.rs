@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use http::Method;
-use http::header::{CACHE_CONTROL, PRAGMA, RANGE};
+use http::header::RANGE;
 use model::Tier;
 use policy::{Scheme, prefetch};
 use ports::Account;
@@ -16,8 +16,9 @@ use serve::viewer::{self, Representation};
 
 use crate::Edge;
 use crate::decision::Decision;
-use crate::request::{Kind, ViewerRequest};
+use crate::request::Kind;
 use crate::steps::{Context, Progress};
+use crate::subrequest::{Parent, subrequest};
 
 /// Goes on if the hit for `request` is the first on a prefetched segment.
 pub(crate) fn after_hit(edge: &Arc<Edge>, request: &CacheRequest, hit: &Representation) {
@@ -51,12 +52,12 @@ fn request_after(edge: &Arc<Edge>, request: &CacheRequest) -> Option<Box<CacheRe
     let is_wanted = is_whole && request.method == Method::GET;
     let path = prefetch::next(&request.resolved.requested_url.path).filter(|_| is_wanted)?;
     let scheme = if policy::came_with_tls(&request.headers) { Scheme::Https } else { Scheme::Http };
-    let mut next = ViewerRequest::internal(Kind::Prefetch, request.resolved.beside(path)?, scheme);
-    next.allowed_io = &[];
-    next.consistency = request.consistency;
-    next.headers = request.upward_headers();
-    next.headers.remove(CACHE_CONTROL);
-    next.headers.remove(PRAGMA);
+    let parent = Parent {
+        headers: request.upward_headers(),
+        consistency: request.consistency,
+        ..Parent::anonymous(scheme, None, &[])
+    };
+    let mut next = subrequest(parent, Kind::Prefetch, request.resolved.beside(path)?);
     let mut account = Account::open(request.arrived_at, Tier::Edge, Method::GET);
     let decision =
         Context::new(edge, &mut next, &mut account, &mut Progress::default()).decide_now()?;

@@ -144,39 +144,6 @@ pub(crate) struct RuleEffects {
 }
 
 impl ViewerRequest {
-    /// A `GET` of this node without headers. It has the `scheme` of the viewer for whom it is sent,
-    /// or an origin might answer with a redirect to HTTPS.
-    pub(crate) fn internal(kind: Kind, resolved: Resolved, scheme: Scheme) -> ViewerRequest {
-        ViewerRequest {
-            kind,
-            allowed_io: Io::ALL,
-            may_meet_rollout: true,
-            may_be_blocked: true,
-            version: Version::HTTP_11,
-            method: Method::GET,
-            scheme,
-            port: None,
-            handshake: None,
-            channel: Channel::default(),
-            viewer: None,
-            hides_forwarding: false,
-            sent: SentUrl::default(),
-            head_size: HeadSize::default(),
-            expectation: Expectation::Met,
-            resolved,
-            headers: RequestHeaders::default(),
-            body: Body::Empty,
-            websocket: None,
-            interim: None,
-            rule_effects: None,
-            other_behaviors: Vec::new(),
-            nextjs_url: None,
-            passed_image: None,
-            dictionary: None,
-            consistency: Consistency::Leased,
-        }
-    }
-
     pub(crate) fn site(&self) -> &Distribution {
         &self.resolved.distribution
     }

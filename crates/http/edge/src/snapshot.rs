@@ -1,18 +1,17 @@
 //! What the steps of a response need of its request, copied before later steps change or take it.
 
-use std::sync::Arc;
-
 use http::{Method, StatusCode, Version};
-use model::{CacheKey, Path, RequestHeaders, Viewer};
+use model::{CacheKey, Path};
 use policy::{Asked, ErrorPage, Scheme};
+use ports::Account;
 use ports::resolved::Resolved;
-use ports::{Account, Handshake};
 
 use crate::Edge;
 use crate::functions::FunctionInput;
 use crate::pool::PoolCookie;
 use crate::refusal::Refusal;
-use crate::request::{Io, SentUrl, ViewerRequest};
+use crate::request::ViewerRequest;
+use crate::subrequest::Parent;
 
 /// A request after its rules.
 pub(crate) struct Snapshot {
@@ -43,18 +42,9 @@ pub(crate) struct Snapshot {
     /// Whether the folder has sent a file that may still be written.
     pub(crate) is_unfinished: bool,
     /// Set if fragments, a guarded error page or a folder's target may need it.
-    pub(crate) original: Option<Box<Original>>,
+    pub(crate) original: Option<Box<Parent>>,
     /// Set if the behavior has a function for responses.
     pub(crate) function: Option<Box<FunctionInput>>,
-}
-
-/// What a viewer has sent, with its credentials.
-pub(crate) struct Original {
-    pub(crate) viewer: Viewer,
-    pub(crate) headers: RequestHeaders,
-    pub(crate) url: SentUrl,
-    pub(crate) handshake: Option<Arc<Handshake>>,
-    pub(crate) allowed_io: &'static [Io],
 }
 
 impl Snapshot {
@@ -67,15 +57,6 @@ impl Snapshot {
             && request.chosen_origin().is_none_or(|id| id == behavior.target_origin_id);
         let has_further_requests =
             behavior.esi || policy::folder::is_used_by(request.site()) || may_guard_page(request);
-        let copy = |viewer| {
-            Box::new(Original {
-                viewer,
-                headers: request.headers.clone(),
-                url: request.sent.clone(),
-                handshake: request.handshake.clone(),
-                allowed_io: request.allowed_io,
-            })
-        };
         Snapshot {
             resolved: request.resolved.clone(),
             protecting: protecting(request),
@@ -97,7 +78,8 @@ impl Snapshot {
             is_authenticated: request.rule_effects.as_ref().is_some_and(|it| it.is_authenticated),
             in_folder: None,
             is_unfinished: false,
-            original: request.viewer.filter(|_| has_further_requests).map(copy),
+            original: (request.viewer.is_some() && has_further_requests)
+                .then(|| Box::new(Parent::of(request))),
             function: FunctionInput::of(edge, request, account),
         }
     }

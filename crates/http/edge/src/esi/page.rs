@@ -20,10 +20,11 @@ use ports::{Account, BodyError};
 use serve::{Parts, Response, within};
 
 use super::{Context, Pieces, is_template};
-use crate::describe::{Described, describe};
+use crate::describe::url_in;
 use crate::execute::execute;
 use crate::refusal::{Refusal, refuse};
-use crate::request::Kind;
+use crate::request::{Kind, SentUrl};
+use crate::subrequest::{Parent, subrequest};
 use crate::{Edge, steps};
 
 const CONTENT_ENCODING: Common = Common::named("content-encoding");
@@ -197,13 +198,14 @@ impl Page {
 
     /// The response for a fragment. It takes the steps of a request, but not those of a response.
     async fn request(&self, source: &Source, account: &mut Account) -> Result<Response, Refusal> {
-        let request = self.context.request(source);
+        let Context { resolved: page, parent } = &self.context;
+        let Source { authority, path } = source;
+        let url = SentUrl { host: authority.to_string(), target: path.to_string() };
+        let parent = Parent { url, port: authority.port, ..parent.clone() };
+        let resolved = url_in(&page.distribution, &authority.host, path.clone());
+        account.note(&resolved);
+        let mut request = subrequest(parent, Kind::Fragment, resolved);
         account.protocol = Some(request.version);
-        let site = Some(&self.context.resolved.distribution);
-        let mut request = match describe(&self.edge, request, Kind::Fragment, site, account)? {
-            Described::Request(request) => request,
-            Described::Answer(response) => return Ok(*response),
-        };
         let mut progress = steps::Progress::default();
         let mut context = steps::Context::new(&self.edge, &mut request, account, &mut progress);
         let decision = context.decide().await;
@@ -227,7 +229,8 @@ impl Page {
             account.note(&self.context.resolved);
             account.hide_signature();
         }
-        (account.viewer, account.scheme) = (Some(self.context.viewer), Some(self.context.scheme));
+        account.viewer = self.context.parent.viewer;
+        account.scheme = Some(self.context.parent.scheme);
         let status = match error {
             EsiError::Status(status) => *status,
             _ => {

@@ -62,14 +62,7 @@ pub(super) fn esi<'a>(
     Box::pin(async move {
         let Some(original) = request.original.take() else { return Ok(template) };
         account.explain(|| "assembles the page from its template".into());
-        let context = esi::Context {
-            resolved: request.resolved.clone(),
-            scheme: request.scheme,
-            port: request.port,
-            viewer: original.viewer,
-            headers: original.headers,
-            handshake: original.handshake,
-        };
+        let context = esi::Context { resolved: request.resolved.clone(), parent: *original };
         context.assemble(edge, template, account).await
     })
 }

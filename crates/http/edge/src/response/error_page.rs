@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use http::header::{AGE, CACHE_CONTROL, ETAG, EXPIRES, LAST_MODIFIED, RETRY_AFTER};
-use http::{HeaderValue, Method, StatusCode};
-use model::{Attributes, RequestHeaders, Tier};
+use http::{HeaderValue, StatusCode};
+use model::Tier;
 use policy::ErrorPage;
 use ports::Account;
 use ports::resolved::Resolved;
@@ -12,10 +12,12 @@ use serve::Response;
 use serve::cache_status::{CACHE_STATUS, X_CACHE};
 
 use crate::decision::Decision;
+use crate::describe::url_in;
 use crate::execute::execute;
-use crate::request::{Kind, ViewerRequest};
+use crate::request::{Io, Kind, ViewerRequest};
 use crate::snapshot::Snapshot;
 use crate::steps::{Context, Progress};
+use crate::subrequest::{Parent, subrequest};
 use crate::{Edge, cache, esi};
 
 /// The page as a response, with what the caches say about the `error` itself.
@@ -61,15 +63,14 @@ async fn request(
     is_outage: bool,
     account: &Account,
 ) -> Option<Response> {
-    let site = &parent.resolved.distribution;
-    let path = policy::asked(site, page.path.clone());
-    let asked = Attributes { path, ..parent.resolved.requested_url.as_ref().clone() };
-    let resolved = Resolved::of(site.clone(), Arc::new(asked));
-    let mut request = Box::new(ViewerRequest::internal(Kind::ErrorPage, resolved, parent.scheme));
-    request.port = parent.port;
-    if parent.method == Method::HEAD {
-        request.method = Method::HEAD;
-    }
+    let Resolved { distribution: site, requested_url, .. } = &parent.resolved;
+    let anonymous = || Parent::anonymous(parent.scheme, parent.port, Io::ALL);
+    let resolved = url_in(site, &requested_url.host, page.path.clone());
+    let mut request = subrequest(
+        Parent { method: parent.method.clone(), ..anonymous() },
+        Kind::ErrorPage,
+        resolved,
+    );
     let mut own = Account::open(account.began, Tier::Edge, request.method.clone());
     let mut progress = Progress::default();
     let mut context = Context::new(edge, &mut request, &mut own, &mut progress);
@@ -95,16 +96,8 @@ async fn request(
     if !resolved.behavior().esi || !esi::is_template(&response) {
         return Some(response);
     }
-    let Snapshot { scheme, port, .. } = *parent;
-    let viewer = account.viewer?;
-    let context = esi::Context {
-        resolved,
-        scheme,
-        port,
-        viewer,
-        headers: RequestHeaders::default(),
-        handshake: None,
-    };
+    let parent = Parent { viewer: Some(account.viewer?), ..anonymous() };
+    let context = esi::Context { resolved, parent };
     context.assemble(edge, response, account).await.ok()
 }
 

@@ -12,23 +12,17 @@ use super::{Context, Flow, Progress};
 use crate::behaviors::adds_parameter;
 use crate::decision::Decision;
 use crate::refusal::RuleAnswer;
-use crate::request::{Kind, SentUrl, ViewerRequest};
+use crate::request::Kind;
+use crate::subrequest::{Parent, subrequest};
 
 /// Needs the I/O of the source's guards.
 pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let check = async move {
         let Some(image) = &mut cx.progress.image_source else { return Flow::Continue(()) };
         let outer = &mut *cx.request;
-        let mut source = Box::new(ViewerRequest {
-            allowed_io: outer.allowed_io,
-            port: outer.port,
-            handshake: outer.handshake.clone(),
-            channel: outer.channel,
-            viewer: outer.viewer,
-            sent: SentUrl { host: outer.sent.host.clone(), target: image.target.clone() },
-            headers: outer.headers.clone(),
-            ..ViewerRequest::internal(Kind::ImageSource, image.resolved.clone(), outer.scheme)
-        });
+        let mut parent = Parent::of(outer);
+        parent.url.target.clone_from(&image.target);
+        let mut source = subrequest(parent, Kind::ImageSource, image.resolved.clone());
         cx.account
             .explain(|| format!("checks the guards of {}", image.resolved.requested_url.path));
         let mut progress = Progress::default();

@@ -13,7 +13,7 @@ use crate::access::signed;
 use crate::decision::Decision;
 use crate::refusal::Refusal;
 use crate::request::{SentUrl, ViewerRequest};
-use crate::snapshot::Original;
+use crate::subrequest::Parent;
 use crate::{Edge, rules};
 
 /// Needs the I/O of the page's rules for authentication.
@@ -37,15 +37,16 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 }
 
 /// Whether what the viewer has sent opens `page`.
-async fn opens(edge: &Arc<Edge>, original: &Original, page: &mut ViewerRequest) -> bool {
+async fn opens(edge: &Arc<Edge>, original: &Parent, page: &mut ViewerRequest) -> bool {
+    let Some(viewer) = original.viewer else { return false };
     // The query may have a signed policy that covers the page too.
     let query = original.url.target.split_once('?').map_or("", |(_, query)| query);
     let target = format!("{}?{query}", page.resolved.requested_url.path.without_query());
     page.sent = SentUrl { host: original.url.host.clone(), target };
     let own = mem::replace(&mut page.headers, original.headers.clone());
-    let is_signed = signed::is_admitted(edge, page, original.viewer);
+    let is_signed = signed::is_admitted(edge, page, viewer);
     page.handshake.clone_from(&original.handshake);
-    let is_open = is_signed && rules::is_authenticated(edge, page, original.viewer).await;
+    let is_open = is_signed && rules::is_authenticated(edge, page, viewer).await;
     page.headers = own;
     page.sent = SentUrl::default();
     is_open
