@@ -19,7 +19,7 @@ use crate::refusal::Refusal;
 use crate::request::{Kind, ViewerRequest};
 use crate::response::{self, Exchange};
 use crate::steps::{Context, Progress};
-use crate::{Edge, folder, health, rollout};
+use crate::{Edge, health, rollout};
 
 /// A response, or the wait for it.
 pub type ResponseFuture = Either<Ready<Response>, BoxFuture<'static, Response>>;
@@ -89,25 +89,7 @@ impl Exchange {
         }
     }
 
-    fn finish(mut self, mut answered: Result<Response, Refusal>) -> ResponseFuture {
-        let snapshot = self.progress.snapshot.as_ref();
-        let Some(mut target) = folder::take_target(snapshot, &mut answered, &mut self.account)
-        else {
-            return self.respond(answered);
-        };
-        // The requested URL's `bypass` or disabled cache holds for the target too.
-        target.is_passed |= self.handler == Handler::Origin;
-        Either::Right(Box::pin(async move {
-            if let Some(parent) = &self.progress.snapshot {
-                answered =
-                    folder::load(&self.edge, parent, target, answered, &mut self.account).await;
-            }
-            self.respond(answered).await
-        }))
-    }
-
-    #[inline]
-    fn respond(mut self, answered: Result<Response, Refusal>) -> ResponseFuture {
+    fn finish(mut self, answered: Result<Response, Refusal>) -> ResponseFuture {
         let mut response = self.first_response(answered);
         if self.run_now(&mut response) {
             response.delivery.record_with(self.edge, self.account);

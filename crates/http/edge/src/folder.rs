@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use caching::unfinished;
+use futures_util::future::BoxFuture;
 use http::header::{
     CACHE_CONTROL, ETAG, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE,
     LAST_MODIFIED, LOCATION, RANGE,
@@ -29,15 +30,8 @@ use crate::{Edge, rules};
 /// The value of [`TARGET`] in a request that passes for a target.
 const FOR_TARGET: &str = "1";
 
-/// Takes the folder's own headers out of its response, and returns the target that it names.
-#[inline]
-pub(crate) fn take_target(
-    request: Option<&Snapshot>,
-    answered: &mut Result<Response, Refusal>,
-    account: &mut Account,
-) -> Option<Box<Target>> {
-    let response = answered.as_mut().ok().filter(|it| it.status >= StatusCode::BAD_REQUEST)?;
-    request?.in_folder.as_ref()?;
+/// Takes the folder's own headers out of its error, and returns the target that it names.
+pub(crate) fn take_target(response: &mut Response, account: &mut Account) -> Option<Box<Target>> {
     let headers = response.headers.unpacked();
     if let Some(reason) = headers.remove(REFUSED) {
         account.begin_step("folder");
@@ -47,15 +41,24 @@ pub(crate) fn take_target(
     Target::take(headers).map(Box::new)
 }
 
-/// What the viewer gets in place of the folder's `missing` response, which has named `target`.
-pub(crate) async fn load(
+/// The step `folder-target`: what the viewer gets in place of the folder's `missing` response.
+pub(crate) fn load<'a>(
+    edge: &'a Arc<Edge>,
+    parent: &'a mut Snapshot,
+    missing: Response,
+    account: &'a mut Account,
+) -> BoxFuture<'a, Result<Response, Refusal>> {
+    Box::pin(replace(edge, parent, missing, account))
+}
+
+async fn replace(
     edge: &Arc<Edge>,
-    parent: &Snapshot,
-    mut target: Box<Target>,
-    missing: Result<Response, Refusal>,
+    parent: &mut Snapshot,
+    mut missing: Response,
     account: &mut Account,
 ) -> Result<Response, Refusal> {
-    let mut missing = missing?;
+    let Some(mut target) = parent.folder_target.take() else { return Ok(missing) };
+    let parent = &*parent;
     let mut answered = request(edge, parent, &target, FOR_TARGET, account).await;
     // The cached answer that names the page may be of an earlier release.
     if target.status == StatusCode::OK

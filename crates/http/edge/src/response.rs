@@ -15,15 +15,16 @@ use ports::Account;
 use serve::Response;
 use wire::exchange::Failure;
 
-use crate::Edge;
 use crate::decision::Handler;
 use crate::refusal::{Refusal, refuse};
 use crate::snapshot::Snapshot;
 use crate::steps::Progress;
+use crate::{Edge, folder};
 
 /// The steps in their order. A prepared head is unpacked by the first one that needs a map.
 #[inline(always)]
 fn list(steps: &mut impl Steps) {
+    steps.io("folder-target", |request, _| request.folder_target.is_some(), folder::load);
     steps.pure("redirect", actions::redirect);
     steps.io("error-page", |request, _| request.page.is_some(), actions::error_page);
     steps.io("esi", actions::is_template, actions::esi);
@@ -60,10 +61,33 @@ pub(crate) struct Exchange {
 }
 
 impl Exchange {
-    /// The response that the steps begin with. Conditions of rules, error pages and functions are
-    /// decided by this one.
+    /// The response that the steps begin with. A folder's is judged once its target has replaced it.
     #[inline(always)]
-    pub(crate) fn first_response(&mut self, mut answered: Result<Response, Refusal>) -> Response {
+    pub(crate) fn first_response(&mut self, answered: Result<Response, Refusal>) -> Response {
+        match (answered, &mut self.progress.snapshot) {
+            (Ok(mut error), Some(request))
+                if error.status >= StatusCode::BAD_REQUEST && request.in_folder.is_some() =>
+            {
+                let Some(mut target) = folder::take_target(&mut error, &mut self.account) else {
+                    return self.judge_later(Ok(error));
+                };
+                // The requested URL's `bypass` or disabled cache holds for the target too.
+                target.is_passed |= self.handler == Handler::Origin;
+                request.folder_target = Some(target);
+                error
+            }
+            (answered, _) => self.judge(answered),
+        }
+    }
+
+    #[inline(never)]
+    fn judge_later(&mut self, answered: Result<Response, Refusal>) -> Response {
+        self.judge(answered)
+    }
+
+    /// Decides the conditions of rules, error pages and functions by what was `answered`.
+    #[inline(always)]
+    fn judge(&mut self, mut answered: Result<Response, Refusal>) -> Response {
         let Exchange { edge, account, progress: Progress { rules, snapshot, .. }, handler, .. } =
             self;
         if let Some(rules) = rules {
@@ -115,8 +139,12 @@ impl Exchange {
             match (action, &mut self.progress.snapshot) {
                 (Action::Pure(run), _) => run(self, &mut response),
                 (Action::Io(applies, run), Some(request)) if applies(request, &response) => {
+                    let is_judged = request.folder_target.is_none();
                     let result = run(&self.edge, request, response, &mut self.account).await;
-                    response = result.unwrap_or_else(|refusal| self.refuse(refusal));
+                    response = match is_judged {
+                        true => result.unwrap_or_else(|refusal| self.refuse(refusal)),
+                        false => self.judge_later(result),
+                    };
                 }
                 (Action::Io(..), _) => {}
             }

@@ -1,6 +1,7 @@
 //! What the steps of a response need of its request, copied before later steps change or take it.
 
 use http::{Method, StatusCode, Version};
+use model::fields::folder::Target;
 use model::{CacheKey, Path};
 use policy::{Asked, ErrorPage, Scheme};
 use ports::Account;
@@ -39,6 +40,8 @@ pub(crate) struct Snapshot {
     pub(crate) is_authenticated: bool,
     /// Its final URL, if a folder may answer that.
     pub(crate) in_folder: Option<Box<Resolved>>,
+    /// The file that the folder has named in place of a missing one.
+    pub(crate) folder_target: Option<Box<Target>>,
     /// Whether the folder has sent a file that may still be written.
     pub(crate) is_unfinished: bool,
     /// Set if fragments, a guarded error page or a folder's target may need it.
@@ -77,6 +80,7 @@ impl Snapshot {
             pool_cookie: None,
             is_authenticated: request.rule_effects.as_ref().is_some_and(|it| it.is_authenticated),
             in_folder: None,
+            folder_target: None,
             is_unfinished: false,
             original: (request.viewer.is_some() && has_further_requests)
                 .then(|| Box::new(Parent::of(request))),
