@@ -316,9 +316,7 @@ impl CacheRequest {
         if self.is_failed_prefetch(status) {
             return Storability::never(Unstorable::Status);
         }
-        if self.target().is_some()
-            && let Err(reason) = caching::redirect::check_storable(status, response)
-        {
+        if let Err(reason) = (self.server().check_storable)(status, response) {
             return Storability::never(reason);
         }
         let files = &self.resolved.distribution.versioned_files;
@@ -373,7 +371,7 @@ impl CacheRequest {
     pub(crate) fn may_be_versioned(&self) -> bool {
         let files = &self.resolved.distribution.versioned_files;
         files.is_on()
-            && self.target().is_none()
+            && self.server().is_of_site
             && policy::versioned::may_be_versioned(files, &self.resolved.stored_url.path)
     }
 

@@ -17,6 +17,7 @@ pub(crate) mod check;
 pub(crate) mod nearest;
 pub(crate) mod behalf;
 pub(crate) mod target;
+pub(crate) mod server;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -109,7 +110,7 @@ pub(crate) async fn ask(
         answered.begins_at = missing.from();
     }
     let mut storability = request.storability(head.status, &head.headers);
-    if request.target().is_none() && versioned::tag(request, head, &storability, &mut selecting) {
+    if request.server().is_of_site && versioned::tag(request, head, &storability, &mut selecting) {
         storability = request.storability(head.status, &head.headers);
     }
     let is_private = match head.status {

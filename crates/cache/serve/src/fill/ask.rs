@@ -65,9 +65,7 @@ pub(super) async fn one(
             let headers = conditional_headers(request, known);
             Some(resize(world.clone(), CacheRequest { headers, ..request.clone() }).await)
         }
-        FillSource::Target | FillSource::Origin => {
-            Some(origin::ask(world, request, known, buffer).await)
-        }
+        FillSource::Server(_) => Some(origin::ask(world, request, known, buffer).await),
         FillSource::Download(_) | FillSource::PreviousOwners(_) | FillSource::Recipe(_) => None,
     }
 }

@@ -84,7 +84,7 @@ impl FillTask<'_> {
         let mut head = Head { as_of, ..caching::freshen(&stored, &answer.head) };
         let is_complete = answer.head.status == http::StatusCode::NOT_MODIFIED
             && answer.privacy == Privacy::Shared
-            && self.request.target().is_none();
+            && self.request.server().is_of_site;
         if object.tags.is_unconfirmed() && is_complete {
             // Further headers may be those of the viewer who has fetched the copy.
             let news = &answer.head.headers;

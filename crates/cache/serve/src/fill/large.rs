@@ -104,7 +104,8 @@ impl FillTask<'_> {
     fn has_version(&self, whole: &Head, length: u64) -> bool {
         let is_dated = Validators::strong(&whole.headers).is_none();
         caching::version(&self.request.key, &whole.headers, length).is_some()
-            && !(is_dated && (self.request.has_origin_group() || self.request.target().is_some()))
+            && !(is_dated
+                && (self.request.has_origin_group() || !self.request.server().has_stable_url))
     }
 
     /// Remembers that the origin does not serve this resource in slices.

@@ -93,7 +93,7 @@ impl<'a> FillTask<'a> {
     }
 
     pub(super) async fn classify_object(&mut self, mut answer: Box<UpstreamResponse>) -> Step {
-        if matches!(self.source, Some(FillSource::Origin)) {
+        if matches!(self.source, Some(FillSource::Server(rules)) if rules.is_of_site) {
             self.decide_sharing(&mut answer).await;
         }
         if answer.head.status == StatusCode::NOT_MODIFIED {

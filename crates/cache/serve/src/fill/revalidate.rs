@@ -60,7 +60,7 @@ pub(crate) fn begin<'a>(
     let headers = &copy.object.head.headers.unpack();
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
         // The copy may have been fetched with another query.
-        Gate::Serve(_) if request.target().is_some() => {
+        Gate::Serve(_) if !request.server().has_stable_url => {
             (Validators::strong(headers), Strength::Strong)
         }
         Gate::Serve(_) if request.has_origin_group() => {

@@ -30,7 +30,7 @@ impl FillTask<'_> {
         if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
             return Step::fail(Failure::Unreachable);
         }
-        if request.target().is_some() && caching::redirect::is_refusal(status) {
+        if request.server().may_refuse_url && caching::redirect::is_refusal(status) {
             return Step::fail(Failure::Redirect);
         }
         if status == StatusCode::OK && answer.source == Source::Origin {

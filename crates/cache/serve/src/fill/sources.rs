@@ -11,6 +11,7 @@ use wire::exchange::Failure;
 use crate::buffer::download::DownloadPart;
 use crate::cache_request::CacheRequest;
 use crate::lineage::Lineage;
+use crate::origin::server::ServerRules;
 use crate::route::{Route, Upstream};
 use crate::transfer::search::Search;
 use crate::upstream::UpstreamResponse;
@@ -33,9 +34,8 @@ pub(crate) enum FillSource {
     Resize(Resize),
     /// The computation of a derived object.
     Recipe(BoxFuture<'static, Option<Computed>>),
-    /// The server to which the origin has redirected the viewer.
-    Target,
-    Origin,
+    /// The origin, or the server to which that has redirected the viewer.
+    Server(&'static ServerRules),
 }
 
 /// Gets the original and resizes it. That takes a request of its own, so `obtain` supplies it.
@@ -84,8 +84,10 @@ impl Sources {
             Upstream::Origin if route.lost_shield && tiers.contains(Tier::Shield) => {
                 FillSource::OwnShield
             }
-            Upstream::Origin if request.target().is_some() => FillSource::Target,
-            Upstream::Origin => self.resize.map_or(FillSource::Origin, FillSource::Resize),
+            Upstream::Origin => match self.resize.filter(|_| request.server().is_of_site) {
+                Some(resize) => FillSource::Resize(resize),
+                None => FillSource::Server(request.server()),
+            },
         })
     }
 
@@ -106,8 +108,7 @@ impl fmt::Display for FillSource {
             FillSource::OwnShield => f.write_str("this node as a shield"),
             FillSource::Resize(_) => f.write_str("resize"),
             FillSource::Recipe(_) => f.write_str("recipe"),
-            FillSource::Target => f.write_str("target"),
-            FillSource::Origin => f.write_str("origin"),
+            FillSource::Server(rules) => f.write_str(rules.name),
         }
     }
 }

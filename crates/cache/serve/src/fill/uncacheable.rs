@@ -83,7 +83,7 @@ pub(super) fn note(
         || matches!(status.as_u16(), 304 | 412 | 416)
         || request.is_failed_prefetch(status)
         || request.directives().no_store
-        || status.is_client_error() && request.target().is_some()
+        || status.is_client_error() && request.server().may_refuse_url
         || (terms == Err(Unstorable::VaryAny) || status.is_client_error())
             && request.names_spare_member();
     match terms {

@@ -21,7 +21,7 @@ pub(crate) fn offer(world: &Arc<World>, request: &CacheRequest, representation: 
     // The shield would compare a resized image with its original, and a target with its redirect.
     if !world.journal.wants_sample()
         || request.headers.metadata.image.is_some()
-        || request.target().is_some()
+        || !request.server().is_of_site
     {
         return;
     }

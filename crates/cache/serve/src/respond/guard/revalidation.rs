@@ -59,7 +59,7 @@ pub(super) fn begin(
     let (world, version) = (world.clone(), version.clone());
     let asks = async move {
         // A purge may have covered the redirect, so the origin is asked before its target.
-        let is_redirected = request.target().is_some();
+        let is_redirected = !request.server().has_stable_url;
         let request = match is_redirected {
             true => Box::pin(renewal::renewed(&world, &request)).await?,
             false => request,
