@@ -5,7 +5,6 @@ use aws_lc_rs::rsa::{OAEP_SHA256_MGF1SHA256, OaepPrivateDecryptingKey, PrivateDe
 use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, RSA_PKCS1_SHA256, RsaKeyPair,
 };
-use model::pem;
 
 use crate::message;
 
@@ -39,22 +38,22 @@ impl PrivateKey {
     /// Reads a key in PEM, as openssl writes it.
     pub fn read(text: &str) -> Result<PrivateKey, NoKey> {
         // `openssl ecparam -genkey` writes the parameters first.
-        let text = text.split_once("-----END EC PARAMETERS-----").map_or(text, |(_, rest)| rest);
-        let (label, der) = pem::read(text).ok_or(NoKey::NoPem)?;
+        let blocks = text::pem::blocks(text).unwrap_or_default();
+        let block = blocks.iter().find(|it| it.tag() != "EC PARAMETERS").ok_or(NoKey::NoPem)?;
+        let label = block.tag();
+        let der = block.contents();
         let algorithm = &ECDSA_P256_SHA256_ASN1_SIGNING;
         let pair = match label {
-            "PRIVATE KEY" => RsaKeyPair::from_pkcs8(&der)
+            "PRIVATE KEY" => RsaKeyPair::from_pkcs8(der)
                 .map(Pair::Rsa)
-                .or_else(|_| EcdsaKeyPair::from_pkcs8(algorithm, &der).map(Pair::Ecdsa)),
-            "RSA PRIVATE KEY" => RsaKeyPair::from_der(&der).map(Pair::Rsa),
-            "EC PRIVATE KEY" => {
-                EcdsaKeyPair::from_private_key_der(algorithm, &der).map(Pair::Ecdsa)
-            }
+                .or_else(|_| EcdsaKeyPair::from_pkcs8(algorithm, der).map(Pair::Ecdsa)),
+            "RSA PRIVATE KEY" => RsaKeyPair::from_der(der).map(Pair::Rsa),
+            "EC PRIVATE KEY" => EcdsaKeyPair::from_private_key_der(algorithm, der).map(Pair::Ecdsa),
             "ENCRYPTED PRIVATE KEY" => return Err(NoKey::Encrypted),
             _ => return Err(NoKey::Unknown),
         };
         let pair = pair.map_err(|_| NoKey::Unknown)?;
-        let decrypting = PrivateDecryptingKey::from_pkcs8(&der).ok();
+        let decrypting = PrivateDecryptingKey::from_pkcs8(der).ok();
         let decrypting = decrypting.and_then(|key| OaepPrivateDecryptingKey::new(key).ok());
         Ok(PrivateKey { pair, decrypting })
     }

@@ -25,7 +25,7 @@ pub use config::{
 };
 pub use mesh::{mesh_settings, node, position, secret, zone};
 pub use message::{field, fields, image, media_type, redirect, url};
-pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_key};
+pub use pki::{certificate, certificate_authority, sealed, site_key, ticket_key};
 pub use reports::{dns, evidence, explanation, rehearsal, traffic};
 use site::bounds;
 pub use site::{

@@ -1,6 +1,6 @@
 //! Keys, certificates and sealed secrets.
 
-pub mod pem;
+mod pem;
 pub mod site_key;
 pub mod certificate;
 pub mod certificate_authority;

@@ -27,7 +27,7 @@ pub enum Cause {
         /// The limit.
         bytes_max: usize,
     },
-    /// It is not text in an encoding that can be told from its bytes.
+    /// It is neither UTF-8 nor has a byte order mark.
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// It is damaged PEM.
@@ -67,16 +67,13 @@ fn size(bytes: usize) -> String {
 /// A damaged or unusable block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PemError {
-    /// The block that begins on this line does not end.
-    #[error("line {0}: -----BEGIN has no matching -----END line: copy the whole block again")]
-    NoEnd(usize),
-    /// The block that ends on this line does not begin.
-    #[error("line {0}: -----END has no matching -----BEGIN line: copy the whole block again")]
-    NoBegin(usize),
-    /// This line is within a block, and has other characters than those of base64.
-    #[error("line {0}: expected base64 between -----BEGIN and -----END: copy the block again")]
-    NotBase64(usize),
-    /// The key that begins on this line needs a passphrase.
-    #[error("line {0}: the private key is encrypted: decrypt it with `openssl pkey -in FILE`")]
-    Encrypted(usize),
+    /// A block is cut off, or has other characters than those of base64.
+    #[error("a block from -----BEGIN to -----END is cut off or damaged: copy it again")]
+    Damaged,
+    /// The key needs a passphrase.
+    #[error("the private key is encrypted: decrypt it with `openssl pkey -in FILE`")]
+    Encrypted,
+    /// The file is no text.
+    #[error("expected PEM: if this is DER or PKCS #12, convert it with openssl")]
+    Binary,
 }

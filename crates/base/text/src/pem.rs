@@ -5,18 +5,14 @@
 
 use std::path::Path;
 
-use crate::decode::line_after;
+use pem::{EncodeConfig, LineEnding, Pem};
+
+use crate::Error;
+use crate::decode::decode_lossy;
 pub use crate::error::PemError;
-use crate::{Cause, DecodeError, Error};
 
 /// Bytes of a PEM file: a system's bundle of all public CAs has about 250 KB.
 pub const BYTES_MAX: usize = 4 << 20;
-
-const BEGIN: &str = "-----BEGIN ";
-const END: &str = "-----END ";
-const DASHES: &str = "-----";
-/// RFC 7468 §2.
-const LINE_LENGTH: usize = 64;
 
 /// Reads a file and [normalizes](normalize) it.
 pub fn read(path: impl AsRef<Path>) -> Result<String, Error> {
@@ -24,58 +20,36 @@ pub fn read(path: impl AsRef<Path>) -> Result<String, Error> {
     decode(&crate::read_bytes(path, BYTES_MAX)?).map_err(|cause| Error::new(path.display(), cause))
 }
 
-fn decode(bytes: &[u8]) -> Result<String, Cause> {
-    let text = match crate::decode(bytes) {
-        // The text around the blocks may be in any code page.
-        Err(DecodeError::NotUtf8 { .. }) => String::from_utf8_lossy(bytes).into_owned(),
-        decoded => decoded?,
-    };
-    Ok(normalize(&text)?)
+/// The text around the blocks is not read, so its encoding does not matter.
+fn decode(bytes: &[u8]) -> Result<String, PemError> {
+    let (text, has_errors) = decode_lossy(bytes);
+    Some(normalize(&text)?).filter(|it| !(it.is_empty() && has_errors)).ok_or(PemError::Binary)
 }
 
-/// The blocks in `text`, in the strict form of RFC 7468 §3 and without the text around them. An
-/// encrypted key is left out, and is an error if there is nothing else.
+/// The [`blocks`] of `text` in the strict form of RFC 7468 §3, without the text around them.
 pub fn normalize(text: &str) -> Result<String, PemError> {
-    let line_at = |offset: usize| line_after(&text[..offset]);
-    let (mut normal, mut offset, mut encrypted) = (String::new(), 0, None);
-    loop {
-        let find = |boundary| text[offset..].find(boundary).map(|found| offset + found);
-        let (begin, end) = match (find(BEGIN), find(END)) {
-            (None, None) => break,
-            (Some(begin), None) => return Err(PemError::NoEnd(line_at(begin))),
-            (Some(begin), Some(end)) if begin + BEGIN.len() <= end => (begin, end),
-            (_, Some(end)) => return Err(PemError::NoBegin(line_at(end))),
-        };
-        let no_end = || PemError::NoEnd(line_at(begin));
-        let (label, body) = text[begin + BEGIN.len()..end].split_once(DASHES).ok_or_else(no_end)?;
-        let last_line = format!("{END}{label}{DASHES}");
-        if body.contains(BEGIN) || !text[end..].starts_with(&last_line) {
-            return Err(no_end());
-        }
-        offset = end + last_line.len();
-        // PKCS #8, and OpenSSL's older form (RFC 1421 §4.6.1.1).
-        if label.starts_with("ENCRYPTED ") || body.contains("Proc-Type: 4,ENCRYPTED") {
-            encrypted = Some(begin);
-            continue;
-        }
-        let body = wrap(body).map_err(|at| PemError::NotBase64(line_at(end - body.len() + at)))?;
-        normal.push_str(&format!("{BEGIN}{label}{DASHES}\n{body}{last_line}\n"));
-    }
-    match encrypted {
-        Some(begin) if normal.is_empty() => Err(PemError::Encrypted(line_at(begin))),
-        _ => Ok(normal),
-    }
+    let strict = EncodeConfig::new().set_line_ending(LineEnding::LF);
+    Ok(blocks(text)?.iter().map(|block| pem::encode_config(block, strict)).collect())
 }
 
-/// The base64 in `body` in whole lines, or the offset of a character that does not belong there.
-fn wrap(body: &str) -> Result<String, usize> {
-    let is_base64 =
-        |character: char| character.is_ascii_alphanumeric() || "+/=".contains(character);
-    if let Some(stray) = body.find(|it: char| !is_base64(it) && !it.is_whitespace()) {
-        return Err(stray);
+/// The blocks in `text`. An encrypted key is left out, and is an error if there is nothing else.
+pub fn blocks(text: &str) -> Result<Vec<Pem>, PemError> {
+    // The parser takes an empty line for the end of headers, which only encrypted keys in OpenSSL's
+    // older form have (RFC 1421 §4.6.1.1).
+    let is_header = |line: &str| ["Proc-Type:", "DEK-Info:"].iter().any(|it| line.contains(it));
+    let lines = text.lines().zip(std::iter::once("").chain(text.lines()));
+    let lines = lines.filter(|(line, above)| !line.trim().is_empty() || is_header(above));
+    let joined = Vec::from_iter(lines.map(|(line, _)| line.trim())).join("\n");
+    let mut blocks = pem::parse_many(joined).map_err(|_| PemError::Damaged)?;
+    // The parser skips a block that lacks its first or its last line.
+    if ["-----BEGIN ", "-----END "].iter().any(|it| text.matches(it).count() != blocks.len()) {
+        return Err(PemError::Damaged);
     }
-    let base64: Vec<char> = body.chars().filter(|it| is_base64(*it)).collect();
-    Ok(base64.chunks(LINE_LENGTH).flat_map(|line| line.iter().chain(&['\n'])).collect())
+    let has_any = !blocks.is_empty();
+    blocks.retain(|block| {
+        !block.tag().starts_with("ENCRYPTED ") && block.headers().get("Proc-Type").is_none()
+    });
+    if has_any && blocks.is_empty() { Err(PemError::Encrypted) } else { Ok(blocks) }
 }
 
 #[cfg(test)]
@@ -83,7 +57,8 @@ mod tests {
     use super::*;
 
     fn block(letter: &str) -> String {
-        let (line, rest) = (letter.repeat(64), letter.repeat(3));
+        let line = letter.repeat(64);
+        let rest = letter.repeat(2) + "A";
         format!("-----BEGIN CERTIFICATE-----\n{line}\n{rest}=\n-----END CERTIFICATE-----\n")
     }
 
@@ -111,23 +86,23 @@ mod tests {
         let one = block("A");
         let legacy = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAA==\n\
                       -----END RSA PRIVATE KEY-----";
-        for key in [legacy, &one.replace("CERTIFICATE", "ENCRYPTED PRIVATE KEY")] {
-            assert_eq!(normalize(key), Err(PemError::Encrypted(1)));
-            assert_eq!(normalize(&format!("{key}{one}")).unwrap(), one);
-        }
+        let key = one.replace("CERTIFICATE", "ENCRYPTED PRIVATE KEY");
+        assert_eq!([normalize(legacy), normalize(&key)], [const { Err(PemError::Encrypted) }; 2]);
+        assert_eq!(normalize(&format!("{key}{one}")).unwrap(), one);
     }
 
     #[test]
-    fn a_damaged_block_is_named_by_its_line() {
+    fn damaged_block_and_der_are_errors() {
         let one = block("A");
-        for (second, error) in [
-            (one[..40].to_owned(), PemError::NoEnd(5)),
-            (format!("{}\n{one}", &one[..40]), PemError::NoEnd(5)),
-            (one.replace("END CERTIFICATE", "END KEY"), PemError::NoEnd(5)),
-            (one[1..].to_owned(), PemError::NoBegin(8)),
-            (one.replace('=', "…"), PemError::NotBase64(7)),
+        for second in [
+            one[..40].to_owned(),
+            format!("{}\n{one}", &one[..40]),
+            one.replace("END CERTIFICATE", "END KEY"),
+            one[1..].to_owned(),
+            one.replace('=', "…"),
         ] {
-            assert_eq!(normalize(&format!("{one}{second}")), Err(error), "{second}");
+            assert_eq!(normalize(&format!("{one}{second}")), Err(PemError::Damaged), "{second}");
         }
+        assert_eq!(decode(b"\x30\x82\x01\x0a"), Err(PemError::Binary));
     }
 }

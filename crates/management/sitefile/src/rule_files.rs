@@ -84,9 +84,7 @@ fn read_key_file(jwt: &mut DeTable<'_>, at: &str, sources: Sources<'_>) -> Resul
     let Some(name) = jwt.get("key_file") else { return Ok(()) };
     let name = name.get_ref().as_str().unwrap_or_default();
     let keys = sources.path(name).and_then(|path| {
-        let bytes = text::read_bytes(path, text::pem::BYTES_MAX).map_err(|it| it.to_string())?;
-        // The text around PEM blocks may be in any code page.
-        let text = text::decode(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into());
+        let text = text::read(path, text::pem::BYTES_MAX).map_err(|it| it.to_string())?;
         public_keys::parse(&text).map_err(|problem| format!("{name}: {problem}"))
     });
     let to = if matches!(keys, Ok(PublicKeys::Jwks(_))) { "jwks" } else { "key" };

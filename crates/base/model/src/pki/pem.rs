@@ -1,4 +1,5 @@
-//! PEM: the text form of keys and certificates (RFC 7468).
+//! The PEM of a site's key, which the log stores as it was given. Every release must accept the same
+//! texts here, also one whose last line is cut off. Files are read by `text::pem`.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -7,7 +8,7 @@ const BEGIN: &str = "-----BEGIN ";
 const DASHES: &str = "-----";
 
 /// The first object in `text`: its label, such as `PUBLIC KEY`, and its bytes in DER.
-pub fn read(text: &str) -> Option<(&str, Vec<u8>)> {
+pub(crate) fn read(text: &str) -> Option<(&str, Vec<u8>)> {
     let (_, rest) = text.split_once(BEGIN)?;
     let (label, rest) = rest.split_once(DASHES)?;
     let (body, _) = rest.split_once("-----END ")?;

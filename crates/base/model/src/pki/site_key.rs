@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::pem;
 use crate::limits::access::PUBLIC_KEY_BYTES_MAX;
 use crate::name::Invalid;
-use crate::pem;
 
 /// What a public key is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -66,11 +66,5 @@ fn read_text(
     if file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > FILE_BYTES_MAX {
         return refuse("it has more than 8 MiB: shorten it".into());
     }
-    let lossy = || {
-        String::from_utf8_lossy(&bytes)
-            .replace("\r\n", "\n")
-            .replace(['\r'], "\n")
-            .replace(['\0', '\u{feff}'], "")
-    };
-    Ok(Ok(text::decode(&bytes).unwrap_or_else(|_| lossy())))
+    Ok(text::decode(&bytes).map_err(|error| RefusedFile { name, problem: error.to_string() }))
 }

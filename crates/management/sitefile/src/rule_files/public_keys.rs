@@ -36,14 +36,16 @@ pub(super) fn parse(text: &str) -> Result<PublicKeys, String> {
         return Ok(PublicKeys::Pem(pem));
     }
     // The first certificate of a chain is the one that signs.
-    let (label, der) = model::pem::read(&pem).ok_or(EXPECTED)?;
-    let key = match label {
-        "PUBLIC KEY" => SubjectPublicKeyInfo::from_der(&der).ok().and_then(|(_, it)| of_info(&it)),
-        "RSA PUBLIC KEY" => RSAPublicKey::from_der(&der).ok().and_then(|(_, it)| of_rsa(&it)),
+    let blocks = text::pem::blocks(&pem).unwrap_or_default();
+    let block = blocks.first().ok_or(EXPECTED)?;
+    let der = block.contents();
+    let key = match block.tag() {
+        "PUBLIC KEY" => SubjectPublicKeyInfo::from_der(der).ok().and_then(|(_, it)| of_info(&it)),
+        "RSA PUBLIC KEY" => RSAPublicKey::from_der(der).ok().and_then(|(_, it)| of_rsa(&it)),
         "CERTIFICATE" => {
-            X509Certificate::from_der(&der).ok().and_then(|(_, it)| of_info(it.public_key()))
+            X509Certificate::from_der(der).ok().and_then(|(_, it)| of_info(it.public_key()))
         }
-        _ if label.contains("PRIVATE") => {
+        _ if block.tag().contains("PRIVATE") => {
             return Err(
                 "this is a private key: `openssl pkey -pubout` prints its public one".into()
             );

@@ -42,7 +42,8 @@ fn the_whole_chain_is_served_in_order_however_it_was_saved() {
         chain: directory.path().join("chain"),
         key: directory.path().join("key"),
     };
-    let utf16: Vec<u8> = key.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> =
+        format!("\u{feff}{key}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     std::fs::write(&files.key, utf16).unwrap();
     for saved in [
         format!("{}{}{root}", leaf.trim(), middle.trim()),
@@ -83,12 +84,11 @@ fn errors_name_the_true_cause() {
     let [leaf, middle, _] = chain.map(|one| one.pem());
     let error =
         |chain: &str, key: &str| Certificate::read(chain.as_bytes(), key.as_bytes(), now()).err();
-    let second = leaf.lines().count() + 1;
     let cut = format!("{leaf}{}", &middle[..100]);
-    assert_eq!(error(&cut, &key), Some(CertificateError::ChainPem(PemError::NoEnd(second))));
+    assert_eq!(error(&cut, &key), Some(CertificateError::ChainPem(PemError::Damaged)));
     assert_eq!(error(&middle, &key), Some(CertificateError::OtherKey));
     let encrypted = key.replace("PRIVATE", "ENCRYPTED PRIVATE");
-    assert_eq!(error(&leaf, &encrypted), Some(CertificateError::KeyPem(PemError::Encrypted(1))));
+    assert_eq!(error(&leaf, &encrypted), Some(CertificateError::KeyPem(PemError::Encrypted)));
     assert_eq!(error(&leaf.repeat(32), &key), None);
     assert_eq!(error(&leaf.repeat(33), &key), Some(CertificateError::TooLong));
 }
