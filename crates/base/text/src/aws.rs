@@ -109,7 +109,7 @@ pub fn parse(content: String, profile: &str) -> Result<AccessKey, String> {
     let values = found.ok_or_else(|| format!("no profile [{profile}]"))?;
     let optional = |key: &str| {
         let (_, value) = values.iter().find(|(name, _)| name.eq_ignore_ascii_case(key))?;
-        value.clone().filter(|value| !value.is_empty())
+        Some(value.as_ref()?.trim_matches(['"', '\'']).to_owned()).filter(|it| !it.is_empty())
     };
     let required = |key| optional(key).ok_or_else(|| format!("no {key} in [{profile}]"));
     Ok(AccessKey {

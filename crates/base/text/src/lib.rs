@@ -10,6 +10,7 @@ mod error;
 pub mod pem;
 pub mod redirects;
 mod syntax;
+pub mod table;
 
 use std::fs::File;
 use std::io::{self, Read};

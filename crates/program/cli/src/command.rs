@@ -50,7 +50,6 @@ pub(crate) mod token;
 pub(crate) mod top;
 pub(crate) mod trace;
 pub(crate) mod tunnel;
-mod sheet;
 mod url_list;
 pub(crate) mod warm;
 mod warnings;

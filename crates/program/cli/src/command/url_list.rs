@@ -1,10 +1,9 @@
 //! Files with URLs, for `purge` and `warm`: one on each line, perhaps with further columns, or a
 //! sitemap.
 
-use anyhow::{Context, bail, ensure};
-use quick_xml::Reader;
-use quick_xml::escape::unescape;
-use quick_xml::events::Event;
+use anyhow::{Context, ensure};
+use serde::Deserialize;
+use text::table::{Cells, Format, Table};
 
 /// Lines that get a warning of their own.
 const WARNINGS_MAX: usize = 5;
@@ -32,100 +31,99 @@ pub(super) fn parse(name: &str, text: &str) -> anyhow::Result<UrlList> {
 }
 
 fn read(name: &str, text: &str) -> anyhow::Result<UrlList> {
-    let is_url = |word: &str| word.starts_with('/') || word.contains("://");
-    if let Some(rows) = super::sheet::rows(text, is_heading, |cell| {
-        cell.starts_with('/') || cell.starts_with("http")
-    }) {
-        let cells =
-            rows.into_iter().filter_map(|(line, cells)| Some((line, cells.into_iter().next()?)));
-        let urls = Vec::from_iter(cells.filter(|(_, url)| !url.is_empty()));
-        if let Some((line, _)) =
-            urls.iter().find(|(_, url)| url.split_whitespace().skip(1).any(is_url))
-        {
-            bail!("{name}:{line}: several URLs, expected one on each line");
-        }
-        return Ok(UrlList { urls, warnings: Vec::new() });
-    }
     if text.trim_start().starts_with('<') {
         let urls = sitemap(text).context(name.to_owned())?;
         return Ok(UrlList { urls, warnings: Vec::new() });
     }
-    let lines = (1..).zip(text.lines().map(str::trim));
-    let mut lines = lines.filter(|(_, it)| !it.is_empty() && !it.starts_with('#')).peekable();
-    let header = lines.next_if(|(_, line)| is_header(line));
-    let separator = header.and_then(|(_, line)| line.chars().find(|it| ",;".contains(*it)));
+    // A comma or semicolon may be part of a URL, so it only ends one below a header or after quotes.
+    let has_quotes = text.lines().any(|line| line.starts_with("\"/") || line.starts_with("\"http"));
+    let fits: fn(&Cells, &Cells) -> bool = match has_quotes {
+        true => |header, first| first.len() > 1 || has_columns(header, first),
+        false => has_columns,
+    };
+    let is_header = |row: &Cells| row.iter().any(is_heading);
+    let format = Format { delimiters: b"\t,;", is_value, is_certain: is_url, is_header, fits };
+    let table = Table::of(text, format);
+    let column = table.column(is_heading);
     let mut list = UrlList::default();
-    for (number, line) in lines {
-        let (url, rest) = first_column(line, separator);
-        let has_second = !rest.starts_with(['\t', ',', ';']) && is_url(rest.trim_start());
+    if let [word] = Vec::from_iter(&table.header)[..]
+        && !is_heading(word)
+        && word.chars().all(|it| it.is_lowercase() || "-_".contains(it))
+    {
+        list.warnings
+            .push(format!("{name}: \"{word:.100}\" is taken for a title. A path begins with /"));
+    }
+    for row in table.rows() {
+        let (line, cells) = row.context(name.to_owned())?;
+        let url = &cells[table.place(&cells, column)];
         ensure!(
-            !has_second && !url.split(' ').skip(1).any(is_url),
-            "{name}:{number}: several URLs, expected one on each line"
+            !url.split_whitespace().skip(1).any(is_url),
+            "{name}:{line}: several URLs, expected one on each line"
         );
-        let is_doubtful = url == line && may_have_columns(line);
+        let is_doubtful = !table.has_columns && cells.len() == 1 && url.contains([',', ';', ' ']);
         if is_doubtful && list.warnings.len() < WARNINGS_MAX {
             list.warnings.push(format!(
-                "{name}:{number}: \"{line:.100}\" is taken as one URL. If it has several columns, \
+                "{name}:{line}: \"{url:.100}\" is taken as one URL. If it has several columns, \
                  begin the file with a header row such as url,status"
             ));
         }
-        if !url.is_empty() {
-            list.urls.push((number, url));
-        }
+        list.urls.extend((!url.is_empty()).then(|| (line, url.to_owned())));
     }
     Ok(list)
 }
 
-fn is_header(line: &str) -> bool {
-    let first = line.split([',', ';', '\t']).next().unwrap_or(line);
-    is_heading(first)
+fn is_url(word: &str) -> bool {
+    word.starts_with('/') || word.split(' ').next().is_some_and(|it| it.contains("://"))
+}
+
+/// A URL may lack its scheme, and a mistyped one its slash. A date is no URL.
+fn is_value(cell: &str) -> bool {
+    let word = cell.split([' ', ',', ';']).next().unwrap_or(cell);
+    let is_number = word.starts_with(char::is_numeric) && !word.contains(char::is_alphabetic);
+    word.trim_end_matches('.').contains(['/', '*', '.']) && !is_number
+}
+
+fn has_columns(header: &Cells, first: &Cells) -> bool {
+    let is_declared = header.iter().any(|it| is_heading(it) || it == "sep=");
+    header.len() > 1 && (is_declared || header.len() == first.len())
 }
 
 fn is_heading(cell: &str) -> bool {
-    HEADINGS.contains(&cell.trim_matches([' ', '"']).to_lowercase().as_str())
+    HEADINGS.contains(&cell.to_lowercase().as_str())
 }
 
-/// A tab always ends it. A comma or semicolon may be part of a URL, so it needs a header row.
-fn first_column(line: &str, separator: Option<char>) -> (String, &str) {
-    if let Some(quoted) = line.strip_prefix('"')
-        && let Some((url, rest)) = quoted.split_once('"')
-    {
-        return (url.trim().to_owned(), rest);
-    }
-    let end = line.find(|it| it == '\t' || Some(it) == separator).unwrap_or(line.len());
-    (line[..end].trim_end().to_owned(), &line[end..])
+/// A sitemap, or an index of sitemaps.
+#[derive(Deserialize)]
+struct Sitemap {
+    #[serde(default, rename = "$value")]
+    entries: Vec<SitemapEntry>,
 }
 
-fn may_have_columns(line: &str) -> bool {
-    line.contains([',', ';', ' '])
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum SitemapEntry {
+    Url {
+        loc: Option<String>,
+    },
+    Sitemap,
+    #[serde(other)]
+    Other,
 }
 
 /// The `<loc>` elements of a sitemap, without those of images and videos.
 fn sitemap(text: &str) -> anyhow::Result<Vec<(usize, String)>> {
-    let mut reader = Reader::from_str(text);
-    let mut urls = Vec::new();
-    let mut line = 1;
-    loop {
-        let start = usize::try_from(reader.buffer_position())?;
-        let event =
-            reader.read_event().with_context(|| format!("line {line}: expected a sitemap"))?;
-        match event {
-            Event::Start(tag) if tag.name().as_ref() == "sitemapindex" => {
-                bail!("this is an index of sitemaps: give each of those that it lists instead")
-            }
-            Event::Start(tag) if tag.name().as_ref() == "loc" => {
-                let span =
-                    reader.read_to_end(tag.name()).with_context(|| format!("line {line}"))?;
-                let content = text[usize::try_from(span.start)?..usize::try_from(span.end)?].trim();
-                let data = content.strip_prefix("<![CDATA[").and_then(|it| it.strip_suffix("]]>"));
-                let url = data.map_or_else(|| unescape(content), |data| Ok(data.into()));
-                urls.push((line, url.with_context(|| format!("line {line}"))?.trim().to_owned()));
-            }
-            Event::Eof => return Ok(urls),
-            _ => {}
-        }
-        line += text[start..usize::try_from(reader.buffer_position())?].matches('\n').count();
-    }
+    let Sitemap { entries } = quick_xml::de::from_str(text).context("expected a sitemap")?;
+    ensure!(
+        !entries.iter().any(|it| matches!(it, SitemapEntry::Sitemap)),
+        "this is an index of sitemaps: give each of those that it lists instead"
+    );
+    let lines = (1..).zip(text.lines());
+    let lines = lines.flat_map(|(number, line)| line.matches("<loc>").map(move |_| number));
+    let urls = entries.into_iter().filter_map(|entry| match entry {
+        SitemapEntry::Url { loc } => Some(loc?.trim().to_owned()),
+        SitemapEntry::Sitemap | SitemapEntry::Other => None,
+    });
+    Ok(lines.chain(std::iter::repeat(1)).zip(urls).collect())
 }
 
 #[cfg(test)]
@@ -147,7 +145,7 @@ mod tests {
             "\"Address\";\"Code\"\n\"/a.css\";200\n/b?c=1&d;200",
             "\"/a.css\",200\n\"/b?c=1&d\"",
             "<?xml version=\"1.0\"?><urlset><url><loc><![CDATA[/a.css]]></loc>\n\
-             <image:image><image:loc>/x</image:loc></image:image></url>\
+             <image:image><image:loc>/x</image:loc></image:image></url><x:meta/><url></url>\
              <url><loc>\n/b?c=1&amp;d </loc></url></urlset>",
         ] {
             assert_eq!(read(text), (vec!["/a.css".into(), "/b?c=1&d".into()], 0), "{text}");
@@ -161,8 +159,10 @@ mod tests {
 
     #[test]
     fn several_urls_on_a_line_and_indexes_are_refused() {
-        for (text, expected) in [("/a\n/b /c", "a.txt:2: several"), ("<sitemapindex>", "an index")]
-        {
+        for (text, expected) in [
+            ("/a\n/b /c", "a.txt:2: several"),
+            ("<sitemapindex><sitemap/></sitemapindex>", "an index"),
+        ] {
             let error = format!("{:#}", parse("a.txt", text).unwrap_err());
             assert!(error.contains(expected), "{error}");
         }

@@ -1,14 +1,20 @@
 //! Redirects in CSV, as spreadsheets, Cloudflare and the plugins of CMSs export it: source, target,
 //! and optionally a status. A header row may name these in another order, among other columns.
 
-use csv::{ReaderBuilder, StringRecord, Trim};
 use model::Host;
 use model::redirect_list::{ListedRedirect, Source};
+use text::table::{Cells, Format, Table};
 
 use super::{Rows, redirect};
 
-/// Rows that may stand above the header.
-const TITLE_ROWS_MAX: usize = 10;
+/// A URL may have commas and semicolons too, so the one before the target counts.
+const FORMAT: Format = Format {
+    delimiters: b"\t,;",
+    is_value: is_url,
+    is_certain: is_url,
+    is_header: |row| columns(row).is_some(),
+    fits: |header, first| columns(header).is_some() || first.iter().skip(1).any(is_url),
+};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Column {
@@ -41,31 +47,19 @@ type Columns = [Option<usize>; NAMES.len()];
 const USUAL: Columns = [Some(0), Some(1), Some(2), None, Some(3), Some(4), Some(5), Some(6)];
 
 pub(super) fn read(text: &str, rows: &mut Rows) -> Result<(), (u64, String)> {
-    let mut reader = ReaderBuilder::new();
-    reader.has_headers(false).flexible(true).trim(Trim::All).comment(Some(b'#'));
-    let mut header = None;
-    let mut titles = 0;
-    for record in reader.delimiter(delimiter(text)).from_reader(text.as_bytes()).into_records() {
-        let line_of = |at: Option<&csv::Position>| at.map_or(0, csv::Position::line);
-        let record = record.map_err(|error| (line_of(error.position()), error.to_string()))?;
-        let line = line_of(record.position());
-        if record.iter().all(str::is_empty) {
-            continue;
-        }
-        if header.is_none() && titles < TITLE_ROWS_MAX && !record.iter().any(is_url) {
-            header = columns(&record).map(|columns| (columns, record.clone()));
-            titles += 1;
-            continue;
-        }
-        titles = TITLE_ROWS_MAX;
-        add(&record, header.as_ref(), line, rows).map_err(|problem| (line, problem))?;
+    let table = Table::of(text, FORMAT);
+    let header = columns(&table.header).map(|columns| (columns, table.header.clone()));
+    for row in table.rows() {
+        let (line, cells) = row.map_err(|error| (error.line as u64, error.problem.to_owned()))?;
+        let line = line as u64;
+        add(&cells, header.as_ref(), line, rows).map_err(|problem| (line, problem))?;
     }
     Ok(())
 }
 
 fn add(
-    record: &StringRecord,
-    header: Option<&(Columns, StringRecord)>,
+    record: &Cells,
+    header: Option<&(Columns, Cells)>,
     line: u64,
     rows: &mut Rows,
 ) -> Result<(), String> {
@@ -145,19 +139,8 @@ fn is_url(cell: &str) -> bool {
     cell.starts_with(['/', '^']) || cell.contains("://")
 }
 
-/// A URL may have commas and semicolons too, so the one before the target counts.
-fn delimiter(text: &str) -> u8 {
-    let separates = |line: &str, delimiter: u8| {
-        let cells = line.split(char::from(delimiter)).map(|it| it.trim_matches([' ', '"']));
-        let cells = StringRecord::from_iter(cells);
-        cells.iter().skip(1).any(is_url) || !cells.iter().any(is_url) && columns(&cells).is_some()
-    };
-    let mut lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
-    lines.find_map(|line| b"\t,;".iter().copied().find(|it| separates(line, *it))).unwrap_or(b',')
-}
-
 /// The columns, if `row` is a header.
-fn columns(row: &StringRecord) -> Option<Columns> {
+fn columns(row: &Cells) -> Option<Columns> {
     let names = Vec::from_iter(row.iter().map(|name| {
         let lower = name.to_lowercase();
         lower.trim_start_matches("redirect ").trim_start_matches("redirect_").to_owned()

@@ -9,6 +9,7 @@ use model::Prefix;
 use model::limits::rules::ADDRESS_ENTRIES_MAX;
 use model::sort;
 use serde_json::Value;
+use text::table::{Format, Table};
 
 /// A full set of IPv6 prefixes, with comments.
 const FILE_BYTES_MAX: usize = 256 << 20;
@@ -28,6 +29,15 @@ const ADDRESS_KEYS: [&str; 11] = [
     "ipv6_addresses",
     "address",
 ];
+
+const HEADINGS: [&str; 6] = ["ip", "ip address", "address", "cidr", "prefix", "network"];
+const FORMAT: Format = Format {
+    delimiters: b"\t,;",
+    is_value,
+    is_certain: |cell| entry(first_word(cell)).is_ok(),
+    is_header: |row| row.iter().any(|cell| HEADINGS.iter().any(|it| cell.eq_ignore_ascii_case(it))),
+    fits: |header, first| header.len() > 1 && first.len() > 1,
+};
 
 /// The prefixes in `file`, sorted, and each once.
 pub(super) fn read(file: &Path, has_lifetime: bool) -> anyhow::Result<Vec<Prefix>> {
@@ -54,26 +64,27 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
         for value in serde_json::Deserializer::from_str(text).into_iter() {
             collect("", &value.context("expected JSON")?, &mut all)?;
         }
-    } else if let Some(rows) = crate::command::sheet::rows(text, is_header, |cell| {
-        cell.split(' ').any(|it| entry(it).is_ok())
-    }) {
-        for (number, cells) in rows
-            .into_iter()
-            .filter(|(_, cells)| cells.first().is_none_or(|it| !it.starts_with(';')))
-        {
-            let line = cells.join(",");
-            all.extend(
-                row(line.split('#').next().unwrap_or_default())
-                    .with_context(|| format!("line {number}"))?,
-            );
-        }
     } else {
-        let lines =
-            (1..).zip(text.lines().map(|line| line.split('#').next().unwrap_or(line).trim()));
-        let mut lines = lines.filter(|(_, it)| !it.is_empty() && !it.starts_with(';')).peekable();
-        lines.next_if(|(_, line)| is_header(line));
-        for (number, line) in lines {
-            all.extend(row(line).with_context(|| format!("line {number}"))?);
+        // Spamhaus begins comments with a semicolon.
+        let comment = if text.starts_with("; ") { ";" } else { "; " };
+        let lines = text.lines().map(|line| if line.starts_with(comment) { "" } else { line });
+        let text = Vec::from_iter(lines).join("\n");
+        let table = Table::of(&text, FORMAT);
+        // Not by its heading: the start of a range would be lost.
+        let column = table.column(|_| false);
+        for cells in table.rows() {
+            let (number, cells) = cells?;
+            let column = table.place(&cells, column);
+            ensure!(
+                !cells[column].is_empty() || !cells.iter().any(FORMAT.is_certain),
+                "line {number}: its address is in another column: keep all in one"
+            );
+            let cells = cells.iter().skip(column);
+            let line = Vec::from_iter(cells).join(",");
+            if !line.starts_with([';', ',']) {
+                let line = line.split('#').next().unwrap_or_default();
+                all.extend(row(line).with_context(|| format!("line {number}"))?);
+            }
         }
     }
     sort::ascending(&mut all);
@@ -110,11 +121,17 @@ fn collect(key: &str, value: &Value, all: &mut Vec<Prefix>) -> anyhow::Result<()
     Ok(())
 }
 
-/// A mistyped address has a digit and a dot, or a colon; a column's name has neither.
-fn is_header(line: &str) -> bool {
-    let first = line.split([',', ';', '\t']).next().unwrap_or(line).to_lowercase();
-    let names = ["ip", "addr", "cidr", "prefix", "net", "range", "start"];
-    !first.contains(['.', ':']) && names.iter().any(|name| first.contains(name))
+/// Whether `cell` begins with an address, valid or not. A date does not count.
+fn is_value(cell: &str) -> bool {
+    let word = first_word(cell);
+    let is_date = word.split('.').count() == 3
+        && word.split('.').any(|it| it.len() == 4 && it.parse::<u16>().is_ok());
+    let count = |separator| word.matches(separator).count();
+    entry(word).is_ok() || word.contains("::") || count(':') > 2 || count('.') > 1 && !is_date
+}
+
+fn first_word(cell: &str) -> &str {
+    cell.split([' ', ',', ';', '#']).next().unwrap_or(cell)
 }
 
 /// The first column of a line. Further ones describe it, unless they are addresses too: then they
@@ -186,6 +203,8 @@ mod tests {
             r#"{"addresses": ["192.0.2.7/32"], "ipv6_addresses": ["2001:db8::/32"]}"#,
             r#"{"ssh_keys": ["ssh-rsa A"], "hooks": ["192.0.2.7/32", "2001:db8::/32"]}"#,
             "192.0.2.7/32; 2001:db8::/32",
+            "; DROP\n;Expires\n192.0.2.7/32 ; SBL1\n;10.0.0.0/8 ; SBL2\n2001:db8::/32",
+            "\t192.0.2.7\n2001:db8::/32\tnote",
             "IP address,Comment\n\"192.0.2.7\",a scanner\n2001:db8::/32\t9",
             "192.0.2.7/255.255.255.255\n192.0.2.7 255.255.255.255\n192.0.2.7 - 192.0.2.7\n\
              2001:db8::-2001:db8:ffff:ffff:ffff:ffff:ffff:ffff",
@@ -197,6 +216,11 @@ mod tests {
             assert!(error.starts_with("line 2: "), "{error}");
         }
         assert!(parse(r#"{"hooks": ["192.0.2.7/32", "x"]}"#).is_err());
+        for first in
+            ["192.0.2.1000", "l92.0.2.1", "2001:db8:0:0:0:0:1/64", "ipv4,ipv6\n192.0.2.2,\n,::1"]
+        {
+            assert!(parse(&format!("{first}\n192.0.2.1")).is_err(), "{first}");
+        }
         assert!(parse("# nothing\n").is_err());
     }
 

@@ -8,15 +8,19 @@ use std::collections::HashSet;
 use std::net::IpAddr;
 
 use anyhow::{Context, anyhow, bail, ensure};
-use csv::{ReaderBuilder, StringRecord, Trim};
 use model::limits::COUNTRIES_LINES_MAX;
 use model::prefix::NoPrefix;
 use model::{Country, Prefix};
 use policy::{CountryConflict, CountryRow, CountryTable};
+use text::table::{Cells, Format, Table};
 
-const DELIMITERS: [u8; 5] = *b",;\t| ";
-/// Lines of titles and headers, without comments and empty lines.
-const HEADER_LINES_MAX: usize = 10;
+const FORMAT: Format = Format {
+    delimiters: b",;\t| ",
+    is_value: |cell| cell.split([',', ';', '\t', '|', ' ']).any(looks_like_address),
+    is_certain: looks_like_address,
+    is_header: |_| false,
+    fits: |_, first| first.len() > 1 && first.iter().any(looks_like_address),
+};
 const EXPECTED: &str = "expected PREFIX,COUNTRY like 192.0.2.0/24,CH";
 /// Headers of the column with the country code, in lower case and without separators.
 const COUNTRY_HEADERS: [&str; 6] =
@@ -24,8 +28,6 @@ const COUNTRY_HEADERS: [&str; 6] =
 
 /// Where the rows are in a file.
 struct Layout {
-    delimiter: u8,
-    first_line: usize,
     prefix_column: usize,
     /// Whether that has the first address of a range, and the next column the last, as with DB-IP.
     has_ranges: bool,
@@ -34,30 +36,22 @@ struct Layout {
 
 /// Reads a table with at least one row.
 pub(super) fn parse(text: &str) -> anyhow::Result<CountryTable> {
-    let layout = Layout::detect(text)?;
-    let (mut splitter, mut rows) = (Splitter::new(layout.delimiter), Vec::new());
+    let table = Table::of(text, FORMAT);
+    let (first_line, _) =
+        table.rows().next().context(format!("the table has no rows: {EXPECTED}"))??;
+    let layout = Layout::of(&table).with_context(|| format!("line {first_line}"))?;
+    let mut rows = Vec::new();
     let mut valid = HashSet::new();
-    // A line that is no row may continue a quoted cell: its error waits for the closing quote.
-    let (mut is_quoted, mut deferred) = (false, None);
-    for (line, content) in lines(text).skip_while(|(line, _)| *line < layout.first_line) {
+    for row in table.rows() {
+        let (line, cells) = row?;
         let at_line = || format!("line {line}");
         ensure!(rows.len() < COUNTRIES_LINES_MAX, "expected {COUNTRIES_LINES_MAX} rows at most");
-        let was_quoted = is_quoted;
-        is_quoted ^= content.matches('"').count() % 2 == 1;
-        let row = match layout.row(splitter.split(content)?, line).with_context(at_line) {
-            Ok(row) => row,
-            Err(error) if was_quoted => {
-                deferred = deferred.or(Some(error)).filter(|_| is_quoted);
-                continue;
-            }
-            Err(error) => return Err(error),
-        };
+        let row = layout.row(&cells, line).with_context(at_line)?;
         if valid.insert(row.country) {
             check_code(row.country).with_context(at_line)?;
         }
         rows.push(row);
     }
-    deferred.map_or(Ok(()), Err)?;
     if layout.has_ranges {
         rows = without_overlaps(rows)?;
     }
@@ -84,48 +78,20 @@ fn without_overlaps(mut ranges: Vec<CountryRow>) -> anyhow::Result<Vec<CountryRo
     Ok(rows)
 }
 
-/// The lines with their numbers, without comments and those whose cells are all empty.
-fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let is_filler = |it: char| it.is_whitespace() || ",;|\"".contains(it);
-    (1..).zip(text.lines()).filter(move |(_, line)| {
-        line.trim_start_matches(is_filler).chars().next().is_some_and(|first| first != '#')
-    })
-}
-
 impl Layout {
-    fn detect(text: &str) -> anyhow::Result<Layout> {
-        let mut header = "";
-        for (line, content) in lines(text).take(HEADER_LINES_MAX + 1) {
-            // A row with a mistake must not pass for a header.
-            if content.split(|it| ",;\t| \"".contains(it)).any(looks_like_address) {
-                return Layout::of_row(header, line, content)
-                    .with_context(|| format!("line {line}"));
-            }
-            header = content;
-        }
-        match lines(text).next() {
-            Some((line, _)) => bail!("line {line}: no rows with a prefix follow: {EXPECTED}"),
-            None => bail!("the table has no rows: {EXPECTED}"),
-        }
+    fn of(table: &Table<'_>) -> anyhow::Result<Layout> {
+        let cells = &table.first;
+        ensure!(!cells.is_empty(), "no rows with a prefix follow: {EXPECTED}");
+        ensure!(table.has_columns, EXPECTED);
+        let prefix_column = cells.iter().position(looks_like_address).context(EXPECTED)?;
+        let has_ranges = cells.get(prefix_column + 1).is_some_and(looks_like_address);
+        let country_column = country_column(cells, &country_header(&table.header))?
+            .unwrap_or(prefix_column + 1 + usize::from(has_ranges));
+        Ok(Layout { prefix_column, has_ranges, country_column })
     }
 
-    fn of_row(header: &str, first_line: usize, row: &str) -> anyhow::Result<Layout> {
-        for delimiter in DELIMITERS {
-            let mut splitter = Splitter::new(delimiter);
-            let named = country_header(splitter.split(header)?);
-            let cells = splitter.split(row)?;
-            let prefix_column = cells.iter().position(looks_like_address);
-            let Some(prefix_column) = prefix_column.filter(|_| cells.len() > 1) else { continue };
-            let has_ranges = cells.get(prefix_column + 1).is_some_and(looks_like_address);
-            let country_column = country_column(cells, &named)?
-                .unwrap_or(prefix_column + 1 + usize::from(has_ranges));
-            return Ok(Layout { delimiter, first_line, prefix_column, has_ranges, country_column });
-        }
-        bail!(EXPECTED)
-    }
-
-    fn row(&self, cells: &StringRecord, line: usize) -> anyhow::Result<CountryRow> {
-        let cell = |column| cells.get(column).context(EXPECTED);
+    fn row(&self, cells: &Cells, line: usize) -> anyhow::Result<CountryRow> {
+        let cell = |column| cells.get(column).map(|it| it.trim_matches('"')).context(EXPECTED);
         let (network, code) = (cell(self.prefix_column)?, cell(self.country_column)?);
         let no_code = || format!("expected a country code of two letters like CH, found {code:?}");
         if !self.has_ranges {
@@ -142,7 +108,7 @@ impl Layout {
 }
 
 /// The column with a code that is `named` in the header, or else the one with the row's only code.
-fn country_column(cells: &StringRecord, named: &[usize]) -> anyhow::Result<Option<usize>> {
+fn country_column(cells: &Cells, named: &[usize]) -> anyhow::Result<Option<usize>> {
     let code_at = |column: usize| Some((column, country(cells.get(column)?)?));
     let mut codes = (0..cells.len()).filter_map(code_at);
     if let Some((column, _)) = named.iter().copied().find_map(code_at) {
@@ -156,7 +122,7 @@ fn country_column(cells: &StringRecord, named: &[usize]) -> anyhow::Result<Optio
 }
 
 /// The columns whose header names a country code, the most definite first.
-fn country_header(header: &StringRecord) -> Vec<usize> {
+fn country_header(header: &Cells) -> Vec<usize> {
     let plain = |cell: &str| cell.to_lowercase().replace([' ', '_', '-'], "");
     let column = |name| header.iter().position(|cell| plain(cell) == name);
     COUNTRY_HEADERS.into_iter().filter_map(column).collect()
@@ -200,32 +166,6 @@ fn check_code(country: Country) -> anyhow::Result<()> {
     }
 }
 
-/// Splits one line at a time, so that a stray quote cannot swallow the rows after it.
-struct Splitter<'a> {
-    reader: csv::Reader<std::io::Cursor<&'a str>>,
-    cells: StringRecord,
-}
-
-impl<'a> Splitter<'a> {
-    fn new(delimiter: u8) -> Splitter<'a> {
-        let mut builder = ReaderBuilder::new();
-        builder.delimiter(delimiter).has_headers(false).flexible(true).trim(Trim::All);
-        Splitter { reader: builder.from_reader(Default::default()), cells: StringRecord::new() }
-    }
-
-    fn split(&mut self, line: &'a str) -> csv::Result<&StringRecord> {
-        *self.reader.get_mut().get_mut() = line;
-        // Unlike `seek`, this always resets the parser, which is costly to build.
-        self.reader.seek_raw(std::io::SeekFrom::Start(0), csv::Position::new())?;
-        self.reader.read_record(&mut self.cells)?;
-        // The library only sees a quote that follows the delimiter directly.
-        if self.cells.as_slice().contains('"') {
-            self.cells = self.cells.iter().map(|cell| cell.trim_matches('"').trim()).collect();
-        }
-        Ok(&self.cells)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -244,7 +184,6 @@ mod tests {
             "127.0.0.0/24\tCH\n2001:db8::/32\tNA\n",
             "127.0.0.0/24 CH\n2001:db8::/32 NA\n",
             "127.0.0.0/24,CH,Switzerland\n2001:db8::/32,NA,\"Namibia, Republic of\"\n",
-            "127.0.0.0/24,CH,\"a stray quote\n2001:db8::/32,NA\n",
             "# a \"comment\n\n 127.0.0.0/24 , ch \n,,\n  # more\n2001:DB8::/32,na\n\n",
             "sep=;\nExport of 27.12.2026 12:30:00;\n;\nIP;CC\n127.0.0.0/24;CH\n2001:db8::/32;NA",
             "127.0.0.0/24,CH,\"a cell\nof three\nlines\"\n2001:db8::/32,NA\n",
@@ -270,7 +209,7 @@ mod tests {
             ("10.0.0.0/8", "line 1: expected PREFIX,COUNTRY"),
             ("10.0.0.0/8,CH\n11.0.0.0/8;DE", "line 2: expected PREFIX,COUNTRY"),
             ("10.0.0/8,CH\n11.0.0.0/8,DE", "line 1: expected a prefix like"),
-            ("10.0.0.0/8,CH,\"stray\n11.0.0/8,DE", "line 2: expected a prefix like"),
+            ("10.0.0.0/8,CH,\"stray\n11.0.0/8,DE", "line 1: a quote is not closed"),
             ("10.0.0.0/33,CH", "line 1: expected a prefix like"),
             ("10.0.0.0/8,CH\nnetwork,DE", "line 2: expected a prefix like"),
             ("10.0.0.1/8,CH", "line 1: expected an address without bits beyond"),
