@@ -94,8 +94,10 @@ impl Api {
         let response = response.map_err(|it| Error::Unanswered(it.root_cause().to_string()))?;
         if response.status == StatusCode::TOO_MANY_REQUESTS {
             let asked = response.headers.get(RETRY_AFTER);
-            let asked = asked.and_then(|it| it.to_str().ok()?.parse().ok());
-            let pause = asked.map_or(PAUSE, Duration::from_secs).min(PAUSE_MAX);
+            let asked = asked.and_then(|it| {
+                flow::retry_after(it.as_bytes(), http_client::endpoint::wall_clock())
+            });
+            let pause = asked.unwrap_or(PAUSE).min(PAUSE_MAX);
             self.limit.lock().await.paused_until = Instant::now() + pause;
             return Err(Error::Throttled(pause.as_secs()));
         }

@@ -20,7 +20,7 @@ use tokio::sync::Mutex;
 
 use crate::api::{Api, PAGES_MAX, RateLimit};
 use crate::name_servers::NameServer;
-use crate::xml::Element;
+use crate::xml::{HostedZone, RecordSet, Response};
 use crate::{Call, Error, Listing, Provider, Zone, canonical};
 
 const URL: &str = "https://route53.amazonaws.com";
@@ -31,6 +31,8 @@ const CALL_INTERVAL: Duration = Duration::from_millis(200);
 const BURST: u32 = 5;
 /// The pauses after a call that was throttled, in milliseconds.
 const RETRY_PAUSES_MS: [u64; 4] = [250, 500, 1_000, 2_000];
+
+const MISSING: Error = Error::Malformed("an element is missing");
 
 pub(crate) struct Route53 {
     api: Api,
@@ -58,7 +60,7 @@ impl Route53 {
     }
 
     /// A POST if there is a body.
-    async fn call(&self, path: &str, body: &str) -> Result<Element, Error> {
+    async fn call(&self, path: &str, body: &str) -> Result<Response, Error> {
         let method = if body.is_empty() { Method::GET } else { Method::POST };
         let target = self.api.target(&format!("/{VERSION}{path}"));
         let mut pauses = RETRY_PAUSES_MS.into_iter();
@@ -78,10 +80,9 @@ impl Route53 {
             let request = (method.clone(), target.clone());
             let response = self.api.send(request, headers, body.to_owned()).await?;
             let status = response.status;
-            let xml = Element::parse(&response.body);
-            let xml =
-                xml.ok_or_else(|| Error::Unanswered(format!("{status} without the API's XML")))?;
-            match xml.get("Code") {
+            let xml: Response = quick_xml::de::from_reader(&response.body[..])
+                .map_err(|_| Error::Unanswered(format!("{status} without the API's XML")))?;
+            match xml.error.code.as_deref() {
                 _ if status.is_success() => return Ok(xml),
                 // Both come with the status 400.
                 Some("Throttling" | "PriorRequestNotComplete") => {
@@ -90,9 +91,10 @@ impl Route53 {
                 }
                 code => {
                     let code = code.unwrap_or(status.as_str());
-                    let message = xml.get("Message").unwrap_or_default();
+                    let message = xml.error.message.as_ref().or(xml.messages.items.first());
                     // The message for a wrong signature quotes the request, with a session token.
-                    let first_line = message.lines().next().unwrap_or_default();
+                    let first_line =
+                        message.map_or("", |it| it.trim().lines().next().unwrap_or_default());
                     return Err(Error::refused(&format!("{code}: {first_line}")));
                 }
             }
@@ -103,22 +105,20 @@ impl Route53 {
     async fn zones(&self) -> Result<Vec<Zone>, Error> {
         if let Some(id) = &self.zone_id {
             let xml = self.call(&format!("/hostedzone/{id}"), "").await?;
-            return xml.all("HostedZone").into_iter().map(zone_of).collect();
+            return Ok(xml.hosted_zone.iter().map(zone_of).collect());
         }
         let mut zones = Vec::new();
         let mut query = String::new();
         for _ in 0..PAGES_MAX {
             let xml = self.call(&format!("/hostedzonesbyname{query}"), "").await?;
-            for zone in xml.all("HostedZone") {
-                if zone.get("PrivateZone") != Some("true") {
-                    zones.push(zone_of(zone)?);
-                }
-            }
-            if xml.get("IsTruncated") != Some("true") {
+            zones.extend(
+                xml.hosted_zones.items.iter().filter(|it| !it.config.private_zone).map(zone_of),
+            );
+            if xml.is_truncated != Some(true) {
                 return Ok(zones);
             }
-            let name = percent::component(text(&xml, "NextDNSName")?);
-            query = format!("?dnsname={name}&hostedzoneid={}", id_of(&xml, "NextHostedZoneId")?);
+            let name = percent::component(&xml.next_dns_name);
+            query = format!("?dnsname={name}&hostedzoneid={}", id_of(&xml.next_hosted_zone_id));
         }
         Err(Error::TooMany("pages of zones", PAGES_MAX))
     }
@@ -131,10 +131,10 @@ impl Provider for Route53 {
             let mut known = self.name_servers.lock().await;
             if !known.contains_key(&zone.id) {
                 let xml = self.call(&format!("/hostedzone/{}", zone.id), "").await?;
-                let servers = xml.all("NameServer").into_iter();
+                let servers = xml.delegation_set.name_servers.items.iter();
                 known.insert(
                     zone.id.clone(),
-                    servers.map(|it| NameServer::new(it.text.trim())).collect(),
+                    servers.map(|it| NameServer::new(it.trim())).collect(),
                 );
             }
             Ok(Zone { name_servers: known[&zone.id].clone(), ..zone })
@@ -149,19 +149,18 @@ impl Provider for Route53 {
             let mut path = first.clone();
             for _ in 0..PAGES_MAX {
                 let xml = self.call(&path, "").await?;
-                for set in xml.all("ResourceRecordSet") {
-                    if canonical(text(set, "Name")?) == listing.name {
+                for set in &xml.resource_record_sets.items {
+                    if canonical(&set.name) == listing.name {
                         add_set(&mut listing, set)?;
                     }
                 }
-                let is_last = text(&xml, "IsTruncated")? != "true"
-                    || canonical(text(&xml, "NextRecordName")?) != listing.name;
-                if is_last {
+                if !xml.is_truncated.ok_or(MISSING)?
+                    || canonical(&xml.next_record_name) != listing.name
+                {
                     return Ok(listing);
                 }
-                path =
-                    format!("{first}&type={}", percent::component(text(&xml, "NextRecordType")?));
-                if let Some(identifier) = xml.get("NextRecordIdentifier") {
+                path = format!("{first}&type={}", percent::component(&xml.next_record_type));
+                if let Some(identifier) = &xml.next_record_identifier {
                     path += &format!("&identifier={}", percent::component(identifier));
                 }
             }
@@ -191,34 +190,33 @@ impl Provider for Route53 {
                  <Changes>{changes}</Changes></ChangeBatch></ChangeResourceRecordSetsRequest>"
             );
             let xml = self.call(&format!("/hostedzone/{}/rrset/", from.zone.id), &body).await?;
-            id_of(&xml, "Id").map(Some)
+            Ok(Some(id_of(&xml.change_info.ok_or(MISSING)?.id)))
         })
     }
 
     fn has_propagated<'a>(&'a self, change: &'a str) -> Call<'a, bool> {
         Box::pin(async move {
-            Ok(self.call(&format!("/change/{change}"), "").await?.get("Status") == Some("INSYNC"))
+            let xml = self.call(&format!("/change/{change}"), "").await?;
+            Ok(xml.change_info.is_some_and(|it| it.status == "INSYNC"))
         })
     }
 }
 
 /// Adds the records of a set, each with its value as Route 53 spells it.
-fn add_set(listing: &mut Listing, set: &Element) -> Result<(), Error> {
-    let kind = text(set, "Type")?;
+fn add_set(listing: &mut Listing, set: &RecordSet) -> Result<(), Error> {
+    let kind = &set.r#type;
     let before = listing.records.len();
-    if let Some(alias) = set.all("AliasTarget").first() {
-        let target = canonical(text(alias, "DNSName")?);
-        let health = text(alias, "EvaluateTargetHealth")?;
-        let value = format!("{target} {} {health}", text(alias, "HostedZoneId")?);
+    if let Some(alias) = &set.alias_target {
+        let target = canonical(&alias.dns_name);
+        let value = format!("{target} {} {}", alias.hosted_zone_id, alias.evaluate_target_health);
         if let Some(record) = listing.add(kind, "", 0, &value) {
             *record = DnsRecord { value, mode: RecordMode::Alias, ..record.clone() };
         }
     }
-    for value in set.all("Value") {
-        let ttl = text(set, "TTL")?.parse().map_err(|_| Error::Malformed("a TTL is no number"))?;
-        listing.add(kind, value.text.trim(), ttl, value.text.trim());
+    for value in set.resource_records.items.iter().map(|it| it.value.trim()) {
+        listing.add(kind, value, set.ttl.ok_or(MISSING)?, value);
     }
-    let has_policy = set.get("SetIdentifier").or(set.get("TrafficPolicyInstanceId")).is_some();
+    let has_policy = set.set_identifier.is_some() || set.traffic_policy_instance_id.is_some();
     match has_policy && listing.records.len() > before {
         true => Err(Error::RoutingPolicy(listing.name.clone())),
         false => Ok(()),
@@ -242,15 +240,11 @@ fn write_set(set: &[&(DnsRecord, String)]) -> Option<String> {
     Some(format!("<TTL>{}</TTL><ResourceRecords>{values}</ResourceRecords>", first.ttl_seconds))
 }
 
-fn zone_of(xml: &Element) -> Result<Zone, Error> {
-    Ok(Zone { name: canonical(text(xml, "Name")?), id: id_of(xml, "Id")?, ..Zone::default() })
+fn zone_of(zone: &HostedZone) -> Zone {
+    Zone { name: canonical(&zone.name), id: id_of(&zone.id), ..Zone::default() }
 }
 
 /// An id without a prefix such as `/hostedzone/`.
-fn id_of(xml: &Element, name: &str) -> Result<String, Error> {
-    Ok(percent::component(text(xml, name)?.rsplit('/').next().unwrap_or_default()))
-}
-
-fn text<'a>(xml: &'a Element, name: &str) -> Result<&'a str, Error> {
-    xml.get(name).ok_or(Error::Malformed("an element is missing"))
+fn id_of(id: &str) -> String {
+    percent::component(id.rsplit('/').next().unwrap_or_default())
 }

@@ -1,62 +1,110 @@
-//! The elements of an XML response, without attributes and namespaces.
+//! The XML of Route 53's responses. Unknown elements are skipped.
 
-use quick_xml::Reader;
-use quick_xml::escape::resolve_xml_entity;
-use quick_xml::events::Event;
+use serde::Deserialize;
 
-/// Route 53's deepest value has five ancestors.
-const DEPTH_MAX: usize = 16;
-
-#[derive(Debug, Default)]
-pub(crate) struct Element {
-    name: String,
-    pub(crate) text: String,
-    children: Vec<Element>,
+/// Any response. Each has some of these elements.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub(crate) struct Response {
+    pub(crate) error: Failure,
+    /// In place of `error`, if a batch is invalid.
+    pub(crate) messages: List<String>,
+    pub(crate) hosted_zone: Option<HostedZone>,
+    pub(crate) hosted_zones: List<HostedZone>,
+    pub(crate) delegation_set: DelegationSet,
+    pub(crate) resource_record_sets: List<RecordSet>,
+    pub(crate) change_info: Option<ChangeInfo>,
+    pub(crate) is_truncated: Option<bool>,
+    #[serde(rename = "NextDNSName")]
+    pub(crate) next_dns_name: String,
+    pub(crate) next_hosted_zone_id: String,
+    pub(crate) next_record_name: String,
+    pub(crate) next_record_type: String,
+    pub(crate) next_record_identifier: Option<String>,
 }
 
-impl Element {
-    /// The root of a complete document.
-    pub(crate) fn parse(body: &[u8]) -> Option<Element> {
-        let mut reader = Reader::from_str(std::str::from_utf8(body).ok()?);
-        reader.config_mut().expand_empty_elements = true;
-        let mut open = Vec::<Element>::new();
-        while open.len() <= DEPTH_MAX {
-            match (reader.read_event().ok()?, open.last_mut()) {
-                (Event::Start(start), _) => {
-                    open.push(Element {
-                        name: start.local_name().to_string(),
-                        ..Element::default()
-                    });
-                }
-                (Event::Text(text), Some(element)) => element.text += &text,
-                (Event::GeneralRef(entity), Some(element)) => {
-                    match entity.resolve_char_ref().ok()? {
-                        Some(character) => element.text.push(character),
-                        None => element.text += resolve_xml_entity(&entity)?,
-                    }
-                }
-                (Event::End(_), _) => {
-                    let ended = open.pop()?;
-                    let Some(parent) = open.last_mut() else { return Some(ended) };
-                    parent.children.push(ended);
-                }
-                (Event::Eof, _) => break,
-                _ => {}
-            }
-        }
-        None
-    }
+/// An element whose children are all of one kind.
+#[derive(Deserialize)]
+pub(crate) struct List<T> {
+    #[serde(
+        default = "Vec::new",
+        rename = "Message",
+        alias = "HostedZone",
+        alias = "NameServer",
+        alias = "ResourceRecordSet",
+        alias = "ResourceRecord"
+    )]
+    pub(crate) items: Vec<T>,
+}
 
-    /// The elements with this name below it, at any depth.
-    pub(crate) fn all(&self, name: &str) -> Vec<&Element> {
-        let nested = self.children.iter();
-        nested.flat_map(|it| if it.name == name { vec![it] } else { it.all(name) }).collect()
+impl<T> Default for List<T> {
+    fn default() -> List<T> {
+        List { items: Vec::new() }
     }
+}
 
-    /// The text of the first of these.
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        self.all(name).first().map(|it| it.text.trim())
-    }
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub(crate) struct Failure {
+    pub(crate) code: Option<String>,
+    pub(crate) message: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct HostedZone {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    #[serde(default)]
+    pub(crate) config: ZoneConfig,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub(crate) struct ZoneConfig {
+    pub(crate) private_zone: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub(crate) struct DelegationSet {
+    pub(crate) name_servers: List<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct RecordSet {
+    pub(crate) name: String,
+    pub(crate) r#type: String,
+    #[serde(rename = "TTL")]
+    pub(crate) ttl: Option<u32>,
+    #[serde(default)]
+    pub(crate) resource_records: List<Record>,
+    pub(crate) alias_target: Option<AliasTarget>,
+    pub(crate) set_identifier: Option<String>,
+    pub(crate) traffic_policy_instance_id: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct Record {
+    pub(crate) value: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct AliasTarget {
+    pub(crate) hosted_zone_id: String,
+    #[serde(rename = "DNSName")]
+    pub(crate) dns_name: String,
+    pub(crate) evaluate_target_health: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct ChangeInfo {
+    pub(crate) id: String,
+    pub(crate) status: String,
 }
 
 #[cfg(test)]
@@ -64,12 +112,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entities_are_resolved_and_a_cut_document_is_none() {
-        let xml = "<?xml version='1.0'?><a xmlns='x'><b><c>&quot;1&#34;</c></b><c>2</c><d/></a>";
-        let root = Element::parse(xml.as_bytes()).unwrap();
-        assert_eq!(Vec::from_iter(root.all("c").iter().map(|it| &it.text)), ["\"1\"", "2"]);
-        assert_eq!((root.get("d"), root.get("e")), (Some(""), None));
-        assert!(Element::parse(&xml.as_bytes()[..xml.len() - 4]).is_none());
-        assert!(Element::parse(("<a>".repeat(99) + &"</a>".repeat(99)).as_bytes()).is_none());
+    fn entities_are_resolved_and_a_cut_response_is_refused() {
+        let xml = r#"<?xml version="1.0"?><R xmlns="https://route53.amazonaws.com/"><ResourceRecordSets>
+            <ResourceRecordSet><Name>a.</Name><Type>TXT</Type><TTL>5</TTL><ResourceRecords>
+            <ResourceRecord><Value>&quot;a &amp; b&#34;</Value></ResourceRecord>
+            <ResourceRecord><Value>c</Value></ResourceRecord></ResourceRecords></ResourceRecordSet>
+            </ResourceRecordSets><HostedZones/><IsTruncated>false</IsTruncated></R>"#;
+        let response: Response = quick_xml::de::from_str(xml).unwrap();
+        let records = &response.resource_record_sets.items[0].resource_records.items;
+        assert_eq!(Vec::from_iter(records.iter().map(|it| &it.value)), ["\"a & b\"", "c"]);
+        assert!(quick_xml::de::from_str::<Response>(&xml[..xml.len() - 4]).is_err());
     }
 }
