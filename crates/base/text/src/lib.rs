@@ -1,4 +1,4 @@
-//! The one reader of the text files that users hand in.
+//! The one reader of the text files that users hand in, and the one way to [`replace`] a file.
 //!
 //! However an editor or a shell saved a file, callers get the same string: UTF-8 without byte order
 //! marks, whose lines end in `\n` and keep their numbers. No more than a caller's limit is ever
@@ -9,6 +9,7 @@ mod decode;
 mod error;
 pub mod pem;
 pub mod redirects;
+mod replace;
 mod syntax;
 pub mod table;
 
@@ -18,6 +19,7 @@ use std::path::Path;
 
 pub use decode::{DecodeError, decode};
 pub use error::{Cause, Error};
+pub use replace::replace;
 pub use syntax::syntax_cause;
 
 /// Bytes of a file with a token or a secret, and perhaps some words around it.

@@ -5,7 +5,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -45,15 +44,12 @@ impl Directory {
 
     /// Compresses a complete file.
     pub(crate) fn pack(&self, written: &Path) -> io::Result<()> {
-        let (packed, unfinished) = (written.with_extension(PACKED), written.with_extension("part"));
         let mut source = File::open(written)?;
-        let mut options = File::options();
-        options.write(true).create(true).truncate(true).mode(crate::sheet::MODE);
-        let target = BufWriter::new(options.open(&unfinished)?);
-        let mut encoder = GzEncoder::new(target, Compression::fast());
-        io::copy(&mut source, &mut encoder)?;
-        encoder.finish()?.flush()?;
-        fs::rename(&unfinished, &packed)?;
+        text::replace(&written.with_extension(PACKED), crate::sheet::MODE, &mut |target| {
+            let mut encoder = GzEncoder::new(BufWriter::new(target), Compression::fast());
+            io::copy(&mut source, &mut encoder)?;
+            encoder.finish()?.flush()
+        })?;
         fs::remove_file(written)
     }
 

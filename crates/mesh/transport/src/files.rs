@@ -4,7 +4,7 @@
 //! checked to be missing, so that a refusal leaves no partial set. Only a node replaces its own
 //! certificate, in one step. Every error names its file.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -31,6 +31,13 @@ impl<'a> NewFile<'a> {
     pub(crate) fn new(file: PathBuf, content: &'a str, readers: Readers) -> Self {
         NewFile { file, content, readers }
     }
+
+    fn mode(&self) -> u32 {
+        match self.readers {
+            Readers::Owner => 0o600,
+            Readers::All => 0o644,
+        }
+    }
 }
 
 /// Creates all `files`, and their directories.
@@ -55,17 +62,9 @@ pub(crate) fn replace(new: &NewFile<'_>) -> Result<(), TransportError> {
     if fs::read_to_string(&new.file).is_ok_and(|old| old == new.content) {
         return Ok(());
     }
-    let draft = new.file.with_extension("new");
     let written = || {
-        if let Err(error) = fs::remove_file(&draft)
-            && error.kind() != io::ErrorKind::NotFound
-        {
-            return Err(error);
-        }
-        write(&NewFile { file: draft.clone(), ..*new })?;
-        fs::rename(&draft, &new.file)?;
-        let directory = new.file.parent().unwrap_or(Path::new("."));
-        File::open(directory)?.sync_all()
+        new.file.parent().map_or(Ok(()), fs::create_dir_all)?;
+        text::replace(&new.file, new.mode(), &mut |file| file.write_all(new.content.as_bytes()))
     };
     written().map_err(|source| TransportError::Write { file: new.file.clone(), source })
 }
@@ -88,11 +87,8 @@ fn write(new: &NewFile<'_>) -> io::Result<()> {
     if let Some(directory) = new.file.parent() {
         fs::create_dir_all(directory)?;
     }
-    let mode = match new.readers {
-        Readers::Owner => 0o600,
-        Readers::All => 0o644,
-    };
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&new.file)?;
+    let mut file =
+        OpenOptions::new().write(true).create_new(true).mode(new.mode()).open(&new.file)?;
     file.write_all(new.content.as_bytes())?;
     file.sync_all()
 }

@@ -1,9 +1,8 @@
 //! `shoal backup`: writes everything that operators have put into the mesh to one encrypted file.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
@@ -136,8 +135,5 @@ fn check_replaceable(file: &Path) -> anyhow::Result<()> {
 
 /// Writes the file in one step, for its owner only.
 fn replace(file: &Path, content: &[u8]) -> std::io::Result<()> {
-    let draft = file.with_added_extension(format!("{:08x}.new", rand::random::<u32>()));
-    let mut opened = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
-    let written = opened.write_all(content).and_then(|()| opened.sync_all());
-    written.and_then(|()| fs::rename(&draft, file)).inspect_err(|_| drop(fs::remove_file(&draft)))
+    text::replace(file, 0o600, &mut |opened| opened.write_all(content))
 }

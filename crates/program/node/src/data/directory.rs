@@ -4,7 +4,7 @@
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -164,7 +164,6 @@ fn check_writable(directory: &Path) -> anyhow::Result<()> {
         Ok(()) => Ok(fs::remove_file(directory.join(".writable"))?),
         // A node that has a log serves without writing it.
         Err(error) if error.downcast_ref().is_some_and(consensus::is_full) => {
-            drop(fs::remove_file(directory.join(".writable.new")));
             if directory.join(FILE).exists() { Ok(()) } else { Err(error) }
         }
         Err(error) => Err(error),
@@ -184,16 +183,9 @@ pub(crate) fn write_secret(directory: &Path, name: &str, text: &str) -> anyhow::
 
 fn write_with_mode(directory: &Path, name: &str, text: &str, mode: u32) -> anyhow::Result<()> {
     let place = directory.display();
-    let (draft, path) = (directory.join(format!("{name}.new")), directory.join(name));
-    let written = || -> std::io::Result<()> {
-        let mut file =
-            File::options().write(true).create(true).truncate(true).mode(mode).open(&draft)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&draft, &path)?;
-        File::open(directory)?.sync_all()
-    };
-    written().with_context(|| {
+    let written =
+        text::replace(&directory.join(name), mode, &mut |file| file.write_all(text.as_bytes()));
+    written.with_context(|| {
         format!(
             "data directory {place} cannot be written: \
              free space, change its owner, or choose another --data-dir"

@@ -1,7 +1,7 @@
 //! `node.toml` in the data directory of `shoal serve`: written once, then edited in place.
 
 use std::fmt;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
@@ -119,16 +119,15 @@ pub(super) fn remove(document: &mut DocumentMut, name: &str, key: &str) {
 /// Replaces the text of `file` in one step, and keeps its permissions and a link to it.
 pub(super) fn replace(file: &Path, text: &str) -> io::Result<()> {
     let file = fs::canonicalize(file)?;
-    let (draft, old) = (file.with_extension("toml.new"), fs::metadata(&file)?);
-    let mut new = File::create(&draft)?;
-    new.set_permissions(old.permissions())?;
-    // Only root does this: the service's system call filter would kill it for trying.
-    if rustix::process::geteuid().is_root() {
-        fchown(&new, Some(old.uid()), Some(old.gid()))?;
-    }
-    new.write_all(text.as_bytes())?;
-    new.sync_all()?;
-    fs::rename(draft, file)
+    let old = fs::metadata(&file)?;
+    text::replace(&file, 0o600, &mut |new| {
+        new.set_permissions(old.permissions())?;
+        // Only root does this: the service's system call filter would kill it for trying.
+        if rustix::process::geteuid().is_root() {
+            fchown(&*new, Some(old.uid()), Some(old.gid()))?;
+        }
+        new.write_all(text.as_bytes())
+    })
 }
 
 fn table<'a>(document: &'a mut DocumentMut, name: &str) -> Option<&'a mut dyn TableLike> {

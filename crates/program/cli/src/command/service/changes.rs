@@ -1,8 +1,7 @@
 //! What an installation has changed on the machine, to say it and to take it back.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::Context;
@@ -65,17 +64,8 @@ impl Changes {
 
 /// Writes a file in one step, which also works for a program that is running.
 pub(super) fn replace(path: &Path, content: &[u8], mode: u32) -> anyhow::Result<()> {
-    let draft = path.with_added_extension("new");
-    let written = || {
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
-        drop(fs::remove_file(&draft));
-        let mut file = File::options().write(true).create_new(true).mode(mode).open(&draft)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        fs::rename(&draft, path)
-    };
-    written()
-        .inspect_err(|_| drop(fs::remove_file(&draft)))
+    let made = path.parent().map_or(Ok(()), fs::create_dir_all);
+    made.and_then(|()| text::replace(path, mode, &mut |file| file.write_all(content)))
         .with_context(|| path.display().to_string())
 }
 
