@@ -261,7 +261,9 @@ impl Peer {
     }
 
     fn eject(&mut self, reason: Slowness, now: Moment) {
-        let back_off = self.ejection.map_or(BACK_OFF, |it| BACK_OFF_MAX.min(it.back_off * 2));
+        let back_off = self
+            .ejection
+            .map_or(BACK_OFF, |it| model::duration::back_off(it.back_off, 1, BACK_OFF_MAX));
         let phase = Phase::WaitsUntil(now.plus(back_off));
         self.ejection =
             Some(Ejection { reason, back_off, phase, needs_standby: self.needs_standby() });

@@ -165,7 +165,7 @@ async fn refresh(edge: Arc<Edge>, site: DistributionName, mut pages: Vec<Page>) 
     let host = &edge.world.host;
     for page in &mut pages {
         if page.due <= host.now() {
-            page.pause = look_up(&edge, page).await.min(page.pause * 2);
+            page.pause = model::duration::back_off(page.pause, 1, look_up(&edge, page).await);
             page.due = host.now().plus(page.pause);
         }
     }

@@ -76,7 +76,7 @@ impl Addresses {
     /// Notes that no connection to `address` could be opened, or that another one was quicker.
     pub fn failed(&mut self, now: Moment, address: IpAddr) {
         if let Some(known) = self.0.iter_mut().find(|one| one.address == address) {
-            let wait = LAST_FIRST.saturating_mul(1 << known.failures.min(16)).min(LAST_MAX);
+            let wait = model::duration::back_off(LAST_FIRST, known.failures, LAST_MAX);
             known.last_until = now.plus(wait);
             known.failures += 1;
         }

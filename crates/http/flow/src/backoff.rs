@@ -10,7 +10,7 @@ const LONGEST: Duration = Duration::from_secs(2);
 /// How long to wait before the repetition number `repeated`, which begins at 0. `dice` is random,
 /// so that requests that failed together are not repeated together.
 pub fn backoff(repeated: u32, dice: u64) -> Duration {
-    let longest = FIRST.saturating_mul(1 << repeated.min(16)).min(LONGEST);
+    let longest = model::duration::back_off(FIRST, repeated, LONGEST);
     longest / 2 + scaled(longest / 2, dice)
 }
 

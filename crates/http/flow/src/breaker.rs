@@ -283,7 +283,7 @@ impl Breaker {
     }
 
     fn open(&mut self, now: Moment, trip: Fault, dice: u64) {
-        let longest = OPEN_FIRST.saturating_mul(1 << self.strikes.min(8)).min(OPEN_MAX);
+        let longest = model::duration::back_off(OPEN_FIRST, self.strikes, OPEN_MAX);
         // Nodes that saw the same failure must not all try again at once.
         let until = now.plus(longest * 3 / 4 + scaled(longest / 4, dice));
         self.strikes = self.strikes.saturating_add(1);

@@ -286,11 +286,9 @@ impl Attempts {
             self.next_at = now + if is_heartbeat { HEARTBEAT_SECONDS } else { 0 };
             return;
         };
-        let backoff = (5 << self.failures.min(10)).min(if is_heartbeat {
-            HEARTBEAT_SECONDS
-        } else {
-            BACKOFF_SECONDS_MAX
-        });
+        let longest = if is_heartbeat { HEARTBEAT_SECONDS } else { BACKOFF_SECONDS_MAX };
+        let [first, longest] = [5, longest].map(Duration::from_secs);
+        let backoff = model::duration::back_off(first, self.failures, longest).as_secs();
         self.next_at = now + retry_after_seconds.clamp(backoff, RETRY_AFTER_SECONDS_MAX);
         self.failures += 1;
         self.turn += 1;

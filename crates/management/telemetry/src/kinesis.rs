@@ -136,7 +136,7 @@ impl Batch<'_> {
             };
             tracing::debug!(%stream, %problem, "sending records again");
             sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            pause = model::duration::back_off(pause, 1, PAUSE_MAX);
         }
         self.way.lost.fetch_add(self.records.len() as u64, Relaxed);
         self.keep(&[]);

@@ -61,7 +61,7 @@ pub(crate) async fn enter(node: &Follow) {
         // A random addition, so that nodes started together do not all ask at once.
         let part = u32::try_from(node.host.dice() % 16).unwrap_or_default();
         node.host.sleep(pause + pause * part / 16).await;
-        pause = (pause * 2).min(RETRY_MAX);
+        pause = model::duration::back_off(pause, 1, RETRY_MAX);
     }
 }
 

@@ -75,7 +75,7 @@ pub(crate) async fn keep_alive(mut life: Life) {
             pause = life.options.interval;
         }
         sleep(pause).await;
-        pause = PAUSE_MAX.min(pause * 2);
+        pause = model::duration::back_off(pause, 1, PAUSE_MAX);
         life.options.generation += 1;
     }
 }

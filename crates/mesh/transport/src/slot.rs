@@ -108,7 +108,7 @@ pub(crate) struct Past {
 impl Past {
     /// The history after one more failure, and the pause before the next attempt.
     pub(crate) fn failed(self) -> (Past, Duration) {
-        let pause = REDIAL_FIRST.saturating_mul(1 << self.failures.min(16)).min(REDIAL_MAX);
+        let pause = model::duration::back_off(REDIAL_FIRST, self.failures, REDIAL_MAX);
         (Past { failures: self.failures.saturating_add(1), ..self }, pause)
     }
 }

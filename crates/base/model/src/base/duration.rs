@@ -15,6 +15,11 @@ const UNITS: [(&[&str], u64); 7] = [
     (&["y", "year", "years"], 365 * 86_400_000),
 ];
 
+/// The pause of an exponential back-off: `first`, doubled so many `times`, but at most `longest`.
+pub fn back_off(first: Duration, times: u32, longest: Duration) -> Duration {
+    first.saturating_mul(2_u32.saturating_pow(times)).min(longest)
+}
+
 /// Parses a duration of whole milliseconds. Its units go from the largest to the smallest.
 pub fn parse(given: &str) -> Result<Duration, Invalid> {
     let refuse = |expected| Invalid::new("duration", given, expected);

@@ -1,9 +1,9 @@
 //! Percent-encoding (RFC 3986 §2.1).
 
 use std::borrow::Cow;
-use std::fmt::Write as _;
 
 use hex::FromHex;
+use percent_encoding::{percent_decode, percent_encode_byte};
 
 /// Whether `byte` never needs an escape (RFC 3986 §2.3).
 pub fn is_unreserved(byte: u8) -> bool {
@@ -21,7 +21,7 @@ pub fn encode(given: &[u8], is_kept: impl Fn(u8) -> bool) -> String {
     for &byte in given {
         match is_kept(byte) {
             true => text.push(char::from(byte)),
-            false => write!(text, "%{byte:02X}").expect("a string takes everything"),
+            false => text.push_str(percent_encode_byte(byte)),
         }
     }
     text
@@ -29,7 +29,7 @@ pub fn encode(given: &[u8], is_kept: impl Fn(u8) -> bool) -> String {
 
 /// Decodes all escapes. A `%` that begins none stays.
 pub fn decode(given: &[u8]) -> Vec<u8> {
-    decode_if(given, |_, _| true)
+    percent_decode(given).collect()
 }
 
 /// Decodes all escapes; `None` if a `%` begins none.

@@ -50,7 +50,11 @@ pub(crate) async fn repair(world: &World) {
         if due.is_some_and(|due| due <= now) {
             let is_done = offer_versioned(world, Reason::Repair, TICK).await;
             due = (!is_done).then(|| world.host.now().plus(back_off));
-            back_off = if is_done { REPAIR_DELAY } else { REPAIR_INTERVAL.min(back_off * 2) };
+            back_off = if is_done {
+                REPAIR_DELAY
+            } else {
+                model::duration::back_off(back_off, 1, REPAIR_INTERVAL)
+            };
         } else if !may_be_restart && (has_evicted || now.since(refreshed_at) > REPAIR_INTERVAL) {
             world.fills.stored_bytes.store(0, Ordering::Relaxed);
             refreshed_at = now;

@@ -136,7 +136,7 @@ async fn failure(session: &Session) -> LogFault {
 async fn unused_space(session: &Session, pause: &mut Duration) {
     loop {
         tokio::time::sleep(*pause).await;
-        *pause = CHECK_SPACE[1].min(*pause * 2);
+        *pause = model::duration::back_off(*pause, 1, CHECK_SPACE[1]);
         if let Some(disk) = session.disk.upgrade()
             && disk.has_unused_space().await
         {

@@ -106,8 +106,8 @@ impl Trouble {
 
 /// Seconds to wait after so many failed attempts: the first time, and at most.
 fn pause([first, longest]: [u64; 2], attempts: u32) -> u64 {
-    let doubled = attempts.saturating_sub(1).min(16);
-    (first << doubled).min(longest)
+    let [first, longest] = [first, longest].map(std::time::Duration::from_secs);
+    model::duration::back_off(first, attempts.saturating_sub(1), longest).as_secs()
 }
 
 #[cfg(test)]

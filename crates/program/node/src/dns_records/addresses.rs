@@ -53,7 +53,7 @@ pub(super) fn write_if_due(domain: &Arc<Domain>) -> Option<BoxFuture<'static, ()
                 Some(SyncError::WouldHide(parent)) if domain.is_written(parent) => waited >= RETRY,
                 // A removal does not wait for the pause of an earlier failure.
                 Some(_) if wanted.is_some() && wanted != last.wanted => true,
-                Some(_) => waited >= RETRY_MAX.min(RETRY * 2_u32.pow(last.failures.min(6))),
+                Some(_) => waited >= model::duration::back_off(RETRY, last.failures, RETRY_MAX),
                 None => (needs_write && wanted.is_some()) || (is_unexpected && waited >= REREAD),
             }
         }
