@@ -16,6 +16,7 @@ use follow::{Credentials, Denials, Progressed, Receipt, SubmitError};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use gateway::Pair;
+use machine::Machine;
 use manage::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
 use manage::{Error, Manager, NodeSetup, Ports, Readiness};
 use model::evidence::Evidence;
@@ -37,7 +38,6 @@ use crate::pki::renewal::Papers;
 use crate::queries;
 use crate::services::Services;
 use crate::serving::trial;
-use crate::system::host::Machine;
 
 /// The parts of this node that operators may ask about.
 struct Backend {

@@ -26,4 +26,4 @@ pub use lifecycle::{check, restart};
 pub use pki::{certify, enrol, region_search};
 pub use run::run;
 pub use serving::{countries, trial};
-pub use system::{advertise, host, logging};
+pub use system::{advertise, logging};

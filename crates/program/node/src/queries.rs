@@ -18,6 +18,7 @@ use adapters::secrets::VoterSecret;
 use edge::Edge;
 use follow::Follow;
 use follow::nodes::Handlers;
+use machine::Machine;
 use manage::Manager;
 use offload::spawn_blocking;
 use serve::World;
@@ -42,7 +43,6 @@ use crate::pki::vault::Vault;
 use crate::routing::Routing;
 use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
-use crate::system::host::Machine;
 
 /// What the handlers read.
 pub(crate) struct Sources {

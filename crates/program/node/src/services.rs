@@ -15,6 +15,7 @@ use flow::Bounds;
 use follow::nodes::Nodes;
 use follow::{Follow, Ports};
 use gateway::WatchedCertificate;
+use machine::Machine;
 use membership::{Gossip, Neighbours};
 use origins::{Outbound, Reach};
 use placement::routing::Last;
@@ -56,7 +57,6 @@ use crate::serving::countries::Atlas;
 use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
 use crate::system::files;
-use crate::system::host::Machine;
 use journal::journal;
 
 /// The parts that answer viewers, peers and operators.

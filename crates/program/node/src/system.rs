@@ -1,6 +1,5 @@
 //! What the process gets from its machine: time, memory, files, an address, logging and systemd.
 
-pub mod host;
 pub(crate) mod allocator;
 pub(crate) mod files;
 pub mod advertise;

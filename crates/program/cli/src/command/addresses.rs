@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use http::Method;
+use machine::Machine;
 use manage::view::{AddressSetContent, AddressSets, AddressesReceipt, AddressesRequest};
 use model::address_set::BLOCKED;
 use model::{DefinitionName, Prefix};
-use node::host::Machine;
 use serde_json::json;
 use terminal::output;
 use terminal::table::{Fit, Table};

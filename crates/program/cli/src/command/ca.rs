@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::Subcommand;
 use clap::builder::RangedI64ValueParser;
+use machine::Machine;
 use model::{NodeName, Region, Tiers};
 use serde_json::json;
 use transport::{Authority, JoinRequest, JoinResponse, JoinSecret, Validity};
@@ -13,7 +14,6 @@ use wire::hello::Mesh;
 
 use crate::client::Globals;
 use node::enrol;
-use node::host::Machine;
 use terminal::output;
 
 /// Create the mesh's CA, and certificates for its nodes.

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::bail;
+use machine::Machine;
 use manage::view::{Authority, AuthorityRequest, CertificateStatus, Certificates};
 use model::{CertificateAuthority, Host};
-use node::host::Machine;
 use terminal::output::{self, GOOD, inline, paint};
 
 use crate::client::Admin;

@@ -10,13 +10,13 @@ use anyhow::{Context, anyhow};
 use clap::Subcommand;
 use gateway::Certificate;
 use http::Method;
+use machine::Machine;
 use manage::view::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
 use model::CertificateName;
 use terminal::output;
 
 use crate::client::{Change, Globals, Identity, Refused, Retry, Writer, Written};
 use crate::command::when;
-use node::host::Machine;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 /// How long to wait until all edges serve it.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::bail;
 use bytes::Bytes;
 use http::{Method, StatusCode};
+use machine::Machine;
 use manage::view::{Invalidations, Listed, Receipt};
 use model::{DistributionName, Level, percent};
 
@@ -15,7 +16,6 @@ use crate::command::patience::{Wait, patience};
 use crate::command::progress;
 use crate::command::{receipt, when};
 use http_client::Answer;
-use node::host::Machine;
 use terminal::output::{self, BAD, GOOD, paint};
 use terminal::table::{Fit, Left, Right, Table, truncate};
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use admin::Problem;
 use anyhow::bail;
+use machine::Machine;
 use manage::view::{Answer, InvalidationRequest, Receipt};
 use model::limits::SCOPES_MAX;
 use model::{DistributionName, Effect, Host, Level, Tag};
@@ -18,7 +19,6 @@ use serde_json::json;
 use crate::client::{Globals, Stage, Unfinished, fact};
 use crate::command::patience::{Wait, patience};
 use crate::command::{progress, receipt};
-use node::host::Machine;
 use terminal::output::{self, BAD, paint};
 
 use delivery::Delivered;

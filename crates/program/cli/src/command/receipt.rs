@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use machine::Machine;
 use manage::view::{Plan, Receipt, Removed, Summary};
 use model::{Effect, Level, sort};
 use terminal::units::{count, grouped, size};
 
 use crate::command::when;
-use node::host::Machine;
 use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
 
 /// The maximum width of a line of nodes.

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use keys::PrivateKey;
+use machine::Machine;
 use model::{DefinitionName, Url, duration};
 use policy::access::{encode, written};
 use serde_json::json;
 
 use crate::client::Globals;
-use node::host::Machine;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
+use machine::Machine;
 use manage::view::{
     Canary, Capabilities, NodeRole, NodeStatus, Origins, ServedByTier, Status, Traffic,
 };
@@ -14,7 +15,6 @@ use model::sort;
 
 use crate::client::Globals;
 use crate::command::{top, when};
-use node::host::Machine;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Fit, Left, Right, Table, truncate};
 use terminal::units::count;

@@ -7,6 +7,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use machine::Machine;
 use manage::view::{SettingChange, Traffic, Trouble, Volume};
 use model::DistributionName;
 use model::limits::management::HISTORY_DAYS;
@@ -17,7 +18,6 @@ use terminal_size::{Height, Width, terminal_size};
 
 use crate::client::Globals;
 use crate::command::{explain, when};
-use node::host::Machine;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 /// Lines and columns where there is no terminal.

@@ -6,8 +6,8 @@ use wire::traffic::Calls;
 
 use super::Backend;
 use crate::services::Services;
-use crate::system::host::Machine;
 use crate::system::logging;
+use machine::Machine;
 
 pub(super) fn encode(node: &Backend) -> String {
     let Services { follow, store, world, canary, journal, routing, metrics, .. } = &*node.services;

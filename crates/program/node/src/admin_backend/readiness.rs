@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use adapters::{outdated, succession};
+use machine::Machine;
 use manage::Readiness;
 use storage::Condition;
 
 use super::Backend;
 use crate::config::FirstSite;
 use crate::services::Services;
-use crate::system::host::Machine;
 
 /// How long a node that has caught up waits for its first lease. Without one, viewers' requests
 /// revalidate what its disks have.

@@ -9,6 +9,7 @@ use adapters::{Applied, RaftGroup, succession};
 use anyhow::bail;
 use consensus::{Claim, Group, Options, Timings};
 use follow::Replica;
+use machine::Machine;
 use model::test_switches::scaled;
 use model::{Instance, LogPosition, Member};
 use transport::{Credentials, Identity, Links, Local};
@@ -23,7 +24,6 @@ use crate::mesh::directory::Directory;
 use crate::mesh::dispatcher::Dispatcher;
 use crate::mesh::raft::Messages;
 use crate::pki::renewal::{self, Papers};
-use crate::system::host::Machine;
 
 /// The parts of a node that its services need.
 pub(crate) struct Foundation {

@@ -9,6 +9,7 @@ use anyhow::{Context, bail, ensure};
 use consensus::Group;
 use control::{Command, CommandId, Refusal, Times};
 use follow::{Follow, SubmitError};
+use machine::Machine;
 use model::{Level, Member, Secret};
 use wire::hello::Mesh;
 
@@ -17,7 +18,6 @@ use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds::Seeds;
 use crate::config::Config;
 use crate::data::member_file;
-use crate::system::host::Machine;
 
 const PATIENCE: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(500);

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use follow::Follow;
 use gateway::Shutdown;
-
-use crate::system::host::Machine;
+use machine::Machine;
 
 const LOOK: Duration = Duration::from_secs(1);
 /// How long a connection may last that comes all the same.

@@ -9,11 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use follow::{Follow, Members, Peer};
+use machine::Machine;
 use membership::Neighbours;
 use model::sort::CollectTree;
 use model::{Moment, NodeName};
-
-use crate::system::host::Machine;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long a change must last before it is logged.

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use follow::{Replica, join_all};
+use machine::Machine;
 use membership::Gossip;
 use model::{Moment, sort};
 use serve::lock;
@@ -23,7 +24,6 @@ use crate::data::address_file::AddressFile;
 use crate::mesh::directory::Directory;
 use crate::mesh::observation;
 use crate::system::exit::Restart;
-use crate::system::host::Machine;
 use crate::system::own_address::{self, OwnAddress};
 
 /// The pause between two rounds, and that in the first seconds of a process.

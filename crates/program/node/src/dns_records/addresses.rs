@@ -11,10 +11,10 @@ use std::time::Duration;
 use control::dns::ManagedName;
 use dns_providers::Listing;
 use futures_util::future::BoxFuture;
+use machine::Machine;
 use model::dns::{DnsRecord, DomainState};
 
 use super::domain::{Attempt, Domain, SyncError, serves};
-use crate::system::host::Machine;
 
 /// The pause after a failure, which doubles with each further one.
 const RETRY: Duration = Duration::from_secs(1);

@@ -9,13 +9,13 @@ use std::time::Duration;
 use control::dns::ManagedName;
 use dns_providers::Listing;
 use futures_util::future::BoxFuture;
+use machine::Machine;
 use model::Moment;
 use model::limits::orders::ORDER_TIME;
 use tokio::time::sleep;
 
 use super::addresses::{ensure_hides_nothing, read_own, replace};
 use super::domain::{Domain, SyncError};
-use crate::system::host::Machine;
 
 /// Base64 of a SHA-256 digest (RFC 8555 §8.4).
 const VALUE_CHARS: usize = 43;

@@ -9,6 +9,7 @@ use control::Command;
 use control::dns::{Change, ManagedName};
 use dns_providers::Client;
 use follow::Follow;
+use machine::Machine;
 use model::dns::{DnsRecord, DomainReport, DomainState, NameServerReport, RecordType};
 use model::dns_provider::ProviderKind;
 use model::{Host, Moment};
@@ -18,7 +19,6 @@ use serve::lock;
 use super::Provider;
 use super::challenges::Progress;
 use crate::commit::commit;
-use crate::system::host::Machine;
 
 /// Why a task of a domain has failed.
 #[derive(Debug, thiserror::Error)]

@@ -14,6 +14,7 @@ use follow::Follow;
 use follow::nodes::Nodes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use machine::Machine;
 use membership::{Gossip, Neighbours};
 use model::{LogPosition, Tier};
 use offload::spawn_blocking;
@@ -36,7 +37,6 @@ use crate::routing::{paths, watch};
 use crate::services::Services;
 use crate::serving::cache_shares;
 use crate::system::allocator;
-use crate::system::host::Machine;
 
 /// The pause between two sweeps of the cache.
 const SWEEP: Duration = Duration::from_secs(5);

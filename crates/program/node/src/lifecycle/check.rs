@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use gateway::{CertificateFiles, WatchedCertificate};
+use machine::Machine;
 use transport::JoinSecret;
 
 use crate::cluster::foundation;
 use crate::config::Config;
 use crate::pki::enrol;
 use crate::serving::countries::Atlas;
-use crate::system::host::Machine;
 
 /// The content of the files that a reload can replace.
 pub(crate) struct Files {

@@ -3,6 +3,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use machine::Machine;
 use manage::NodeSetup;
 use manage::view::{Process, Reloaded};
 use offload::spawn_blocking;
@@ -12,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 use crate::lifecycle::reload::Reloader;
 use crate::lifecycle::restart;
 use crate::listeners::sockets::{self, Binding, Sockets};
-use crate::system::host::Machine;
 use crate::system::systemd;
 
 /// Why a process stops serving.

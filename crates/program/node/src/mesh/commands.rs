@@ -7,12 +7,11 @@ use bytes::Bytes;
 use follow::{Disconnected, Follow, Rejection};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, sink};
+use machine::Machine;
 use model::NodeName;
 use transport::{Channel, LinkError, Links, PeerIdentity, Refused, Sender, Target};
 use wire::hello::Kind;
 use wire::log::{Ask, Fate, Submission, Subscribe, Told};
-
-use crate::system::host::Machine;
 
 /// The additional time for an answer to arrive, after the longest time that the peer may wait.
 const GRACE: Duration = Duration::from_secs(1);

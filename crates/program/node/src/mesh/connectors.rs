@@ -16,6 +16,7 @@ use follow::Replica;
 use follow::nodes::Nodes;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use machine::Machine;
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
 use model::resource::{Document, Kind};
 use model::sort::{self, CollectTree};
@@ -26,7 +27,6 @@ use transport::tunnel::{Applicant, Downlink};
 use transport::{LinkError, Sender};
 use wire::tunnel::{self, Announce, Connected, ConnectorState, RetireConnections, Welcome};
 
-use crate::system::host::Machine;
 use connector::Connector;
 
 /// How often the expiry of a token is checked, if the state does not change.

@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use follow::join_all;
+use machine::Machine;
 use model::test_switches::scaled;
 use tokio::time::timeout;
 use transport::{Links, PeerIdentity, Refused, Target};
 use wire::codec;
 use wire::hello::Kind;
 use wire::observation::{CallBack, OBSERVE_BYTES_MAX, Observation, Observe};
-
-use crate::system::host::Machine;
 
 /// How long a call back may take: three round trips, and a lost packet.
 const CALL_BACK_TIMEOUT: Duration = Duration::from_secs(2);

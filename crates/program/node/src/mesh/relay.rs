@@ -19,6 +19,7 @@ use follow::Replica;
 use follow::nodes::Nodes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use machine::Machine;
 use membership::{Gossip, Neighbours};
 use model::limits::HANDSHAKE;
 use model::limits::tunnels::RELAYED_MAX;
@@ -34,7 +35,6 @@ use wire::origins::{Endpoint, uses_tls_at};
 use wire::tunnel::{self, Dial};
 
 use crate::mesh::connectors::Connectors;
-use crate::system::host::Machine;
 
 pub(crate) use detours::Detours;
 pub(crate) use local_origins::LocalOrigins;

@@ -12,12 +12,12 @@ use arc_swap::ArcSwapOption;
 use control::{Held, State};
 use follow::Follow;
 use gateway::{Certificate, CertificateFiles, Certificates, Pair};
+use machine::Machine;
 use model::limits::secrets::CERTIFICATES_LACKING_MAX;
 use model::{CertificateName, LogPosition, SecretName};
 use wire::gossip::Delivery;
 
 use crate::pki::vault::Vault;
-use crate::system::host::Machine;
 
 /// Where the certificates of this node come from.
 pub(crate) struct Sources {

@@ -17,6 +17,7 @@ use consensus::Group;
 use control::{Command, Digest};
 use follow::nodes::Nodes;
 use follow::{Follow, Members};
+use machine::Machine;
 use membership::Neighbours;
 use model::limits::{SUBMIT, TOKEN_ADDRESSES_MAX};
 use model::{Member, NodeName, Region};
@@ -28,7 +29,6 @@ use wire::regions::{Locate, Location};
 use crate::commit::commit;
 use crate::pki::certify::enrolment::SecretEnrolment;
 use crate::pki::certify::keyring::Keyring;
-use crate::system::host::Machine;
 
 /// Issues certificates, or has them issued.
 pub(crate) struct Certifier {

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use follow::join_all;
+use machine::Machine;
 use model::{NodeName, Region, Tiers};
 use rand::seq::SliceRandom;
 use transport::{
@@ -27,7 +28,6 @@ use crate::pki::certify::enrolment::response_without_log;
 use crate::pki::certify::keyring::Keyring;
 use crate::pki::region_search::RegionSearch;
 use crate::pki::renewal;
-use crate::system::host::Machine;
 
 /// The name of a mesh that created its own CA.
 const MESH: &str = "shoal";

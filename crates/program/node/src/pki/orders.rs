@@ -8,10 +8,10 @@ use follow::Follow;
 use follow::nodes::Nodes;
 use futures_util::future::join4;
 use gateway::Pair;
+use machine::Machine;
 use model::{Certificate, CertificateOrigin, Sealed, SecretName};
 
 use crate::pki::vault::Vault;
-use crate::system::host::Machine;
 
 /// What this node offers to the client of the certificate authority.
 struct Desk(Arc<Vault>);

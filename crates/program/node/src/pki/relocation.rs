@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use control::Command;
+use machine::Machine;
 use model::Member;
 use transport::{Credentials, Refused};
 use wire::enrol::{Enrolment, Short};
@@ -14,7 +15,6 @@ use wire::enrol::{Enrolment, Short};
 use crate::commit::commit;
 use crate::pki::certify::Certifier;
 use crate::pki::renewal::Papers;
-use crate::system::host::Machine;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 

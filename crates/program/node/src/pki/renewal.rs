@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
+use machine::Machine;
 use model::{NodeName, Region};
 use transport::{Credentials, Links, Refused, TransportError, Validity};
 use wire::enrol::Short;
@@ -15,7 +16,6 @@ use wire::enrol::Short;
 use crate::config::Config;
 use crate::pki::certify::Certifier;
 use crate::pki::certify::keyring::Keyring;
-use crate::system::host::Machine;
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// The longest pause between two attempts.

@@ -11,6 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use follow::join_all;
 use gateway::SessionKeys;
+use machine::Machine;
 use membership::Neighbours;
 use model::limits::TICKET_KEY_EVERY;
 use model::ticket_key::{TicketKey, TicketKeys};
@@ -18,8 +19,6 @@ use model::{NodeName, Tier, sort};
 use ports::Members;
 use transport::{Links, Target};
 use wire::hello::Kind;
-
-use crate::system::host::Machine;
 
 /// The edges whose keys count.
 const SOURCE_EDGES: usize = 3;

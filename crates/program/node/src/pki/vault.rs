@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use control::{Command, Drawn, Duty, NewVault, State, Trust};
 use follow::{Follow, Members};
+use machine::Machine;
 use membership::Neighbours;
 use model::{Member, NodeName, Sealed, SecretName, SignedKey, Tier};
 use offload::spawn_blocking;
@@ -19,7 +20,6 @@ use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, se
 
 use crate::commit::commit;
 use crate::pki::renewal::Papers;
-use crate::system::host::Machine;
 
 /// The file of this edge's key in its data directory.
 const FILE: &str = "edge.key";

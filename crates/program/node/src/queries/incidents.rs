@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use follow::nodes::Handlers;
+use machine::Machine;
 use manage::Manager;
 use model::resource::{Document, Kind};
 use offload::spawn_blocking;
@@ -13,7 +14,6 @@ use wire::incidents::{Deliver, Expiry, OwnProblems, SyncIncidents};
 use wire::query::QueryError;
 
 use super::Sources;
-use crate::system::host::Machine;
 
 /// A disk that hangs must not keep the rest of the report back.
 const READ_TIMEOUT: Duration = Duration::from_millis(400);

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use follow::nodes::Handlers;
+use machine::Machine;
 use model::sort::{self, CollectTree};
 use model::{Member, Moment, NodeName, Region};
 use placement::regions;
@@ -17,7 +18,6 @@ use wire::regions::{Locate, Location, RegionsDigest, Relocate};
 
 use super::Sources;
 use crate::pki::relocation;
-use crate::system::host::Machine;
 
 /// Nodes that a new machine measures; each costs it 50 kB at most.
 const MEASURED_MAX: usize = 64;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use flow::Light;
 use follow::nodes::Handlers;
+use machine::Machine;
 use manage::Manager;
 use model::traffic::Rank;
 use model::{DistributionName, Host, Moment};
@@ -19,7 +20,6 @@ use wire::site_errors::SiteErrors;
 use wire::traffic::{Figures, GetFigures};
 
 use super::{Sources, caches, incidents, origins};
-use crate::system::host::Machine;
 
 /// What is judged by the minute is judged by this one and the one before.
 const JUDGED_MINUTES: u32 = 2;

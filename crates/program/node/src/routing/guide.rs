@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use follow::Follow;
+use machine::Machine;
 use membership::{Gossip, Neighbours};
 use model::{Distribution, DistributionName, Member, Network, NodeName, PriceClass, Tier};
 use placement::routing::{
@@ -19,7 +20,6 @@ use wire::routing::{Route, Stop};
 
 use crate::config::RoutingSettings;
 use crate::serving::countries::Atlas;
-use crate::system::host::Machine;
 
 /// What the guide is made of.
 pub(crate) struct Guide {

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use machine::Machine;
 use model::{Member, Network, NodeName, Tier, sort};
 use netlink::{Connection, NetlinkError, connections};
 use offload::spawn_blocking;
@@ -16,7 +17,6 @@ use wire::routing::Distances;
 
 use crate::config::Config;
 use crate::serving::journal::Journal;
-use crate::system::host::Machine;
 
 /// How often viewers' connections are looked at.
 const EVERY: Duration = Duration::from_secs(10);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use machine::Machine;
 use model::evidence::Room;
 use model::{Member, RealTimeLogConfig, Tier};
 use ports::Account;
@@ -13,7 +14,6 @@ use crate::config::Config;
 use crate::serving::canary::Canary;
 use crate::serving::countries::Atlas;
 use crate::serving::journal::Journal;
-use crate::system::host::Machine;
 
 /// Counts requests, and writes them down or has them sent through `origins`.
 pub(super) fn journal(

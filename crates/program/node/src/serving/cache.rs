@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use follow::Replica;
+use machine::Machine;
 use serve::Fills;
 use storage::{Memory, Store, Surroundings};
 
 use crate::config::{CacheSettings, Config};
-use crate::system::host::Machine;
 
 /// The part of the cache's memory for bodies that are still being fetched: one eighth.
 const FILLS_SHARE: u64 = 8;

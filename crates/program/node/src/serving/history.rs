@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use follow::Follow;
 use follow::nodes::Nodes;
+use machine::Machine;
 use model::{DistributionName, NodeName};
 use offload::spawn_blocking;
 use telemetry::{History, HistoryError};
@@ -13,8 +14,6 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use wire::history::{DAY, KeepRows, Row};
 use wire::query::QueryError;
-
-use crate::system::host::Machine;
 
 /// A crash loses the traffic of this time.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(15);

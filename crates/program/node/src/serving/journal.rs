@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use flow::Change;
 use functions::Counts;
+use machine::{microseconds, precedence};
 use model::{CacheKey, Moment, NodeName, Tier};
 use ports::{Account, CheckOutcome, OriginReport, OutageChange};
 use wire::exchange::Sample;
@@ -13,7 +14,6 @@ use wire::gossip::Served;
 use wire::traffic::Calls;
 
 use crate::serving::canary::Canary;
-use crate::system::host::{microseconds, precedence};
 use crate::system::logging::request_line;
 
 use origins::Origins;

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use control::functions::{Function, Values};
+use machine::{Machine, microseconds};
 use manage::view::{FunctionTrial, FunctionTried};
 use model::LogPosition;
 use model::limits::functions::TIME_ALLOWANCE;
 use ports::FunctionCall;
 use serde_json::Value;
-
-use crate::system::host::{Machine, microseconds};
 
 /// Checks that `code` compiles and has a handler.
 pub fn validate(code: &str, has_store: bool) -> Result<(), functions::Failure> {

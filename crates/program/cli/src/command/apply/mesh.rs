@@ -1,9 +1,9 @@
 //! Warns of what the files need and the mesh lacks, and of lists that no site of the mesh uses.
 
+use machine::Machine;
 use manage::view::{Capabilities, Distributions, Tunnels};
 use model::Distribution;
 use model::resource::Document;
-use node::host::Machine;
 
 use super::DEADLINE;
 use crate::client::{Admin, Globals, LARGE_TIMEOUT};

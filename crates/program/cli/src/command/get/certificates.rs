@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use machine::Machine;
 use manage::view::{CertificateStatus, Certificates};
 use model::resource::Kind;
 
 use crate::client::Globals;
 use crate::command::get::{DEADLINE, retain_named};
 use crate::command::when;
-use node::host::Machine;
 use terminal::output::{BAD, inline, paint};
 use terminal::table::{Fit, Left, Table};
 

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use http::Method;
+use machine::Machine;
 use manage::view::{CertificateRequest, Certificates};
 use transport::Localhost;
 
 use super::record::Record;
 use crate::client::Admin;
 use node::directory;
-use node::host::Machine;
 
 const NAME: &str = "localhost";
 /// The file with the authority's certificate, in the data directory.

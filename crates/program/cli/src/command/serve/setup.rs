@@ -9,13 +9,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use machine::Machine;
 use model::{NodeName, Region, Tiers};
 use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
 use node::config::Config;
-use node::host::Machine;
 use node::region_search::RegionSearch;
 use node::{directory, enrol};
 use terminal::output;

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use node::host::Machine;
+use machine::Machine;
 
 use super::changes::{Changes, remove};
 

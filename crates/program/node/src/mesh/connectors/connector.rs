@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use machine::Machine;
 use model::DefinitionName;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use transport::LinkError;
 use transport::pipe::Pipe;
 use transport::tunnel::Downlink;
 use wire::tunnel::{Connected, ConnectorState, Heartbeat};
-
-use crate::system::host::Machine;
 
 /// How often a connector that cannot reach its origin is probed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(3);

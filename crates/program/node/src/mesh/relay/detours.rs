@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Mutex;
 use std::time::Duration;
 
+use machine::Machine;
 use model::limits::HANDSHAKE;
 use model::{Moment, NodeName, sort};
 use serve::lock;
@@ -17,7 +18,6 @@ use wire::tunnel::{DetourDial, Dial, ReachesNode};
 
 use super::Relay;
 use super::probes::first;
-use crate::system::host::Machine;
 
 /// The nodes that one search asks.
 const ASKED_MAX: usize = 4;

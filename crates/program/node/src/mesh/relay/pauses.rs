@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use follow::join_all;
 use futures_util::future::BoxFuture;
+use machine::Machine;
 use model::{Moment, NodeName};
 use origins::Outbound;
 use ports::Members;
@@ -18,7 +19,6 @@ use transport::Target;
 use wire::members::{IsRelayPaused, PAUSE_TIMEOUT, PauseRelay};
 
 use super::Relay;
-use crate::system::host::Machine;
 
 /// How long after its last notice requests wait for a node.
 const HOLD_MAX: Duration = Duration::from_secs(20);

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use control::{Command, Digest, Invitation};
 use follow::Members;
+use machine::Machine;
 use model::limits::{CLOCK_SKEW_MAX, ENROLMENT};
 use transport::{Applicant, JoinRequest, JoinResponse, JoinSecret, Refused};
 use wire::enrol::{Enrolment, Issued, Short};
@@ -15,7 +16,6 @@ use wire::enrol::{Enrolment, Issued, Short};
 use crate::commit::commit;
 use crate::config::Config;
 use crate::pki::certify::Certifier;
-use crate::system::host::Machine;
 
 /// How a node with a join secret answers.
 pub(crate) struct SecretEnrolment {

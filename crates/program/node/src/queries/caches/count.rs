@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use follow::{Found, Purpose};
+use machine::Machine;
 use model::Invalidation;
 use offload::spawn_blocking;
 use serve::Search;
@@ -10,7 +11,6 @@ use tokio::time::timeout;
 use wire::caches::COUNT_GRACE;
 
 use crate::queries::Sources;
-use crate::system::host::Machine;
 
 pub(super) async fn covered(node: Arc<Sources>, purge: Invalidation, purpose: Purpose) -> Found {
     let in_memory = follow::search(&node.follow, &purge, purpose).await;

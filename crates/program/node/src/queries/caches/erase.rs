@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use machine::Machine;
 use model::{Attributes, CacheBehavior};
 use offload::spawn_blocking;
 use ports::Entry;
 use wire::caches::Urls;
 
 use crate::queries::Sources;
-use crate::system::host::Machine;
 
 /// How long the disks are searched. They have no index by the viewer's URL, or by a prefix.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(30);

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use arc_swap::ArcSwap;
 use control::State;
 use flow::health::REVIEW;
+use machine::Machine;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
 use model::sort::CollectTree;
 use model::{DistributionName, Moment, Tier};
@@ -17,8 +18,6 @@ use ports::OriginReport;
 use ports::account::Target;
 use serve::{Outage, Sight, World};
 use telemetry::{Answers, OriginReading};
-
-use crate::system::host::Machine;
 
 /// Stands for all origins that are not counted separately. No distribution can have this name.
 const OTHERS: &str = "(others)";

@@ -11,7 +11,7 @@ use std::time::Duration;
 use model::Moment;
 use tokio::task::yield_now;
 
-use crate::system::host::microseconds;
+use crate::microseconds;
 
 /// A thread is busy with hits if the last one ended at most so long ago.
 const BUSY: Duration = Duration::from_micros(200);
@@ -32,7 +32,7 @@ thread_local! {
 }
 
 /// Notes that this thread has answered a hit.
-pub(crate) fn note_hit(ended: Moment) {
+pub fn note_hit(ended: Moment) {
     LAST_HIT.set(ended);
     let (began, before) = CURRENT.get();
     if before + 1 < SERIES {

@@ -1,7 +1,7 @@
 //! The clock, randomness and tasks of the process, for `serve` and `follow`.
 
 mod background;
-pub(crate) mod precedence;
+pub mod precedence;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -99,6 +99,6 @@ impl follow::Host for Machine {
 }
 
 /// A time as a number, for logs, answers and atomics.
-pub(crate) fn microseconds(duration: Duration) -> u64 {
+pub fn microseconds(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
