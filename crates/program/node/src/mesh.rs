@@ -5,14 +5,12 @@ use futures_util::stream::{self, Stream};
 use transport::{LinkError, Receiver};
 
 pub(crate) mod commands;
-pub(crate) mod connectors;
 pub(crate) mod directory;
 pub(crate) mod exchange;
 pub(crate) mod gossip;
 pub(crate) mod observation;
 pub(crate) mod raft;
 pub(crate) mod nodes;
-pub(crate) mod relay;
 pub(crate) mod peer_drain;
 pub(crate) mod dispatcher;
 

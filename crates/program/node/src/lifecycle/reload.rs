@@ -6,11 +6,11 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use manage::view::Reloaded;
+use relay::LocalOrigins;
 use tokio::sync::watch;
 
 use crate::config::{Config, Effect};
 use crate::lifecycle::check::Files;
-use crate::mesh::relay::LocalOrigins;
 use crate::pki::certificates::Supply;
 use crate::serving::countries::Atlas;
 use crate::serving::journal::Journal;

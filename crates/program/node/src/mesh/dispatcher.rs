@@ -13,6 +13,7 @@ use gateway::SessionKeys;
 use membership::Gossip;
 use model::{NodeName, Region, Tier};
 use origins::Outbound;
+use relay::Relay;
 use serve::World;
 use tracing::Instrument;
 use transport::tunnel::Applicant;
@@ -28,7 +29,6 @@ use wire::regions::{Locate, Location, RegionsDigest};
 
 use crate::mesh::directory::Directory;
 use crate::mesh::peer_drain::PeerDrain;
-use crate::mesh::relay::{Relay, requests};
 use crate::mesh::{commands, exchange, observation};
 use crate::pki::certify::{Certifier, enrolment};
 
@@ -190,7 +190,7 @@ impl Service for Dispatcher {
             }
             Some(parts) if kind == Kind::Relay => {
                 let open = parts.peer_drain.requests.open();
-                requests::answer(parts.world.clone(), channel).map(|()| drop(open)).boxed()
+                exchange::answer_relayed(parts.world.clone(), channel).map(|()| drop(open)).boxed()
             }
             Some(_) | None => async {}.boxed(),
         }

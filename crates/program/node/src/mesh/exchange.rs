@@ -13,11 +13,13 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, poll, stream};
 use gateway::Interims;
 use model::NodeName;
+use model::limits::tunnels::RELAY_IDLE;
 use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
 use model::test_switches::scaled;
 use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError, RelayFrames};
+use relay::Relay;
 use serve::{Outliers, PeerMeter, World};
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::codec;
 use wire::exchange::{Answer, Hint, Opening, Question};
@@ -25,8 +27,6 @@ use wire::hello::{Kind, Lane};
 use wire::limits::{Grant, LimitMessage};
 use wire::query::Request;
 use wire::transfer;
-
-use crate::mesh::relay::Relay;
 
 /// How long a peer may take to send its question after opening a stream.
 const QUESTION: Duration = Duration::from_secs(5);
@@ -222,6 +222,15 @@ pub(crate) async fn answer_transfer(
     send_body(sender, body).await.ok()
 }
 
+/// Sends one request of a peer to its origin, unless the peer cancels it first.
+pub(crate) async fn answer_relayed(world: Arc<World>, channel: Channel) {
+    let Channel { mut sender, mut receiver } = channel;
+    let Ok(Ok(request)) = timeout(RELAY_IDLE, receiver.message()).await else { return };
+    sender.begin_large_body();
+    let stream = serve::relay::answer(world, request).map(|frame| Ok(Chunk::Data(frame))).boxed();
+    drop(send_body(sender, Body::Stream { stream, bytes: None }).await);
+}
+
 /// Finds the answer. Meanwhile it passes on hints, and admits the stream if that takes a while.
 async fn prepare(
     world: &Arc<World>,
@@ -276,7 +285,7 @@ async fn send(mut sender: Sender, answer: Answer, body: Body) -> Result<(), Link
     send_body(sender, body).await
 }
 
-pub(super) async fn send_body(mut sender: Sender, body: Body) -> Result<(), LinkError> {
+async fn send_body(mut sender: Sender, body: Body) -> Result<(), LinkError> {
     let mut body = body.into_stream();
     loop {
         let piece = match poll!(body.next()) {

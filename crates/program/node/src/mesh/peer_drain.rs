@@ -9,11 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use relay::Relay;
 use serve::lock;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::members::{PAUSE_TIMEOUT, PauseRelay};
-
-use crate::mesh::relay::Relay;
 
 /// The notices of the last pause, each of which waits for [`PAUSE_TIMEOUT`]. Peers hold a request for
 /// 20 s, and the restart takes some of these.

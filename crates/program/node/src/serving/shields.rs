@@ -14,12 +14,12 @@ use follow::Follow;
 use model::{Distribution, Member, NodeName, Origin, Region, Tier};
 use placement::regions::NEAR;
 use ports::Members;
+use relay::Relay;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use wire::origins::{Endpoint, GetFallbacks};
 
-use crate::mesh::relay::Relay;
 use survey::{Subject, Surveyor};
 
 const TICK: Duration = Duration::from_millis(200);

@@ -15,11 +15,10 @@ use follow::join_all;
 use model::limits::SUBMIT;
 use model::{DistributionName, Level, Member, NodeName, Origin, Region, Tier, sort};
 use ports::Members;
+use relay::Relay;
 use tokio::sync::Semaphore;
 use wire::origins::{Endpoint, GetOriginRtt, TimeOrigin};
 use wire::query::Query;
-
-use crate::mesh::relay::Relay;
 
 /// How often an origin is measured.
 const INTERVAL: Duration = Duration::from_secs(5 * 60);

@@ -20,7 +20,7 @@ const ASKED_MAX: usize = 2;
 
 impl Relay {
     /// Whether this node may connect to `endpoint` by itself, and can.
-    pub(crate) async fn probe(&self, origins: &Outbound, endpoint: &Endpoint) -> bool {
+    pub async fn probe(&self, origins: &Outbound, endpoint: &Endpoint) -> bool {
         match self.origin_at(endpoint) {
             Some((origin, tls)) if may_connect(&self.member(), &origin) => {
                 origins.probe(&origin, tls).await
@@ -30,7 +30,7 @@ impl Relay {
     }
 
     /// The RTT to `endpoint`, or to the nearest of its connectors or named nodes.
-    pub(crate) async fn origin_rtt(
+    pub async fn origin_rtt(
         &self,
         origins: &Outbound,
         endpoint: &Endpoint,

@@ -46,7 +46,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 const STAGGER: Duration = Duration::from_millis(250);
 const REPLACED: &str = "it was silent, and another connector has taken over";
 
-pub(crate) struct Connectors {
+pub struct Connectors {
     me: NodeName,
     replica: Arc<Replica>,
     nodes: Arc<dyn Nodes>,
@@ -59,12 +59,12 @@ pub(crate) struct Connectors {
 struct Listed<'a>(&'a Connectors, Arc<Connector>);
 
 impl Connectors {
-    pub(crate) fn new(me: NodeName, replica: Arc<Replica>, nodes: Arc<dyn Nodes>) -> Connectors {
+    pub fn new(me: NodeName, replica: Arc<Replica>, nodes: Arc<dyn Nodes>) -> Connectors {
         Connectors { me, replica, nodes, held: Mutex::default(), announced: Mutex::default() }
     }
 
     /// Holds a connector until its connection ends, or its token does.
-    pub(crate) async fn serve(&self, Applicant { link, hello, updates }: Applicant) {
+    pub async fn serve(&self, Applicant { link, hello, updates }: Applicant) {
         let Some(tunnel) = self.judge(&link, hello.secret) else {
             return tracing::debug!(address = %link.address(), "a connector was refused");
         };
@@ -87,7 +87,7 @@ impl Connectors {
 
     /// A connection through a connector of `tunnel`, or why they cannot connect. `None` if there is
     /// no connector.
-    pub(crate) async fn open(&self, tunnel: &str) -> Option<Result<Pipe, String>> {
+    pub async fn open(&self, tunnel: &str) -> Option<Result<Pipe, String>> {
         let mut tried = Vec::new();
         let mut attempts = FuturesUnordered::new();
         let mut refusal = None;
@@ -133,7 +133,7 @@ impl Connectors {
     }
 
     /// The RTT to the nearest connector of `tunnel` that works.
-    pub(crate) fn rtt(&self, tunnel: &str) -> Option<Duration> {
+    pub fn rtt(&self, tunnel: &str) -> Option<Duration> {
         let working = self.of(tunnel).into_iter().filter(|it| it.state() == ConnectorState::Up);
         working.map(|it| it.link.lowest_rtt()).min()
     }
@@ -192,7 +192,7 @@ impl Connectors {
             && connector.link.is_silent()
     }
 
-    pub(crate) fn note(&self, announce: Announce) {
+    pub fn note(&self, announce: Announce) {
         let now = Machine.now();
         let mut announced = lock(&self.announced);
         announced.retain(|(known, until)| now < *until && *known != announce);
@@ -200,7 +200,7 @@ impl Connectors {
     }
 
     /// The other nodes that have just announced a connector of `tunnel`.
-    pub(crate) fn announced(&self, tunnel: &str) -> BTreeSet<NodeName> {
+    pub fn announced(&self, tunnel: &str) -> BTreeSet<NodeName> {
         let now = Machine.now();
         let counts = |it: &Announce| it.tunnel.as_str() == tunnel && it.node != self.me;
         let announced = lock(&self.announced);
@@ -209,18 +209,18 @@ impl Connectors {
     }
 
     /// The marks of the tunnels, for gossip.
-    pub(crate) fn marks(&self) -> Vec<u32> {
+    pub fn marks(&self) -> Vec<u32> {
         let state = self.replica.state();
         let held = lock(&self.held);
         let marks = held.iter().map(|it| tunnel::mark(state.secret(), it.tunnel.as_str()));
         sort::distinct(marks)
     }
 
-    pub(crate) fn describe(&self) -> Vec<Connected> {
+    pub fn describe(&self) -> Vec<Connected> {
         lock(&self.held).iter().map(|it| it.describe()).collect()
     }
 
-    pub(crate) fn states(&self) -> Vec<(Connected, ConnectorState)> {
+    pub fn states(&self) -> Vec<(Connected, ConnectorState)> {
         lock(&self.held).iter().map(|it| (it.describe(), it.state())).collect()
     }
 

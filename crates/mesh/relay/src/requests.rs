@@ -1,25 +1,20 @@
 //! The streams of relayed passes and writes. `serve::relay` has what they carry.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use model::NodeName;
 use model::limits::CONNECT_PATIENCE;
-use model::limits::tunnels::RELAY_IDLE;
 use model::test_switches::scaled;
-use ports::{Body, Chunk, PeerError, RelayFrames};
-use serve::World;
+use ports::{PeerError, RelayFrames};
 use tokio::time::timeout;
 use transport::{Channel, LinkError, Receiver, Target};
 use wire::hello::{Kind, Lane};
 
 use super::Relay;
-use crate::mesh::exchange;
 
 impl Relay {
     /// Sends an encoded `request` to `node`.
-    pub(crate) fn send_request(&self, node: &NodeName, request: Bytes) -> RelayFrames {
+    pub fn send_request(&self, node: &NodeName, request: Bytes) -> RelayFrames {
         let is_paused = self.pauses.has(node);
         let links = self.links.clone();
         let node = node.clone();
@@ -48,13 +43,4 @@ fn failure(error: LinkError) -> PeerError {
         LinkError::Refused(reason) => PeerError::Unreachable(reason),
         other => PeerError::Broken(other.to_string()),
     }
-}
-
-/// Sends one request of a peer to its origin, unless the peer cancels it first.
-pub(crate) async fn answer(world: Arc<World>, channel: Channel) {
-    let Channel { mut sender, mut receiver } = channel;
-    let Ok(Ok(request)) = timeout(RELAY_IDLE, receiver.message()).await else { return };
-    sender.begin_large_body();
-    let stream = serve::relay::answer(world, request).map(|frame| Ok(Chunk::Data(frame))).boxed();
-    drop(exchange::send_body(sender, Body::Stream { stream, bytes: None }).await);
 }

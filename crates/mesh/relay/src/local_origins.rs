@@ -9,11 +9,11 @@ use serve::lock;
 
 /// By the name of their site.
 #[derive(Default)]
-pub(crate) struct LocalOrigins(Mutex<BTreeMap<String, LocalOrigin>>);
+pub struct LocalOrigins(Mutex<BTreeMap<String, LocalOrigin>>);
 
 impl LocalOrigins {
     /// Those that stay keep their release.
-    pub(crate) fn replace(&self, new: &BTreeMap<String, LocalOrigin>) {
+    pub fn replace(&self, new: &BTreeMap<String, LocalOrigin>) {
         let mut old = lock(&self.0).clone();
         let keep_or_watch = |(site, origin): (&String, &LocalOrigin)| {
             let kept = old.extract_if(.., |name, it| name == site && it == origin).next();
@@ -27,7 +27,7 @@ impl LocalOrigins {
         old.values().for_each(LocalOrigin::close);
     }
 
-    pub(crate) fn get(&self, site: &str) -> Option<LocalOrigin> {
+    pub fn get(&self, site: &str) -> Option<LocalOrigin> {
         lock(&self.0).get(site).cloned()
     }
 
@@ -49,7 +49,7 @@ impl LocalOrigins {
         }
     }
 
-    pub(crate) fn sites(&self) -> Vec<String> {
+    pub fn sites(&self) -> Vec<String> {
         lock(&self.0).keys().cloned().collect()
     }
 }

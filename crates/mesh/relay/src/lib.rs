@@ -6,7 +6,8 @@ mod detours;
 mod local_origins;
 mod pauses;
 mod probes;
-pub(crate) mod requests;
+mod requests;
+pub mod connectors;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -34,10 +35,10 @@ use wire::hello::Kind;
 use wire::origins::{Endpoint, uses_tls_at};
 use wire::tunnel::{self, Dial};
 
-use crate::mesh::connectors::Connectors;
+use crate::connectors::Connectors;
 
 pub(crate) use detours::Detours;
-pub(crate) use local_origins::LocalOrigins;
+pub use local_origins::LocalOrigins;
 pub(crate) use pauses::Pauses;
 
 /// How long other nodes are preferred to one through which a connection has failed: until gossip
@@ -49,20 +50,20 @@ const ATTEMPTS_MAX: usize = 3;
 /// Until when a node is avoided for a `domain_name`.
 type Avoided = Mutex<HashMap<(NodeName, String), Moment>>;
 
-pub(crate) struct Relay {
-    pub(crate) me: Member,
-    pub(crate) connectors: Arc<Connectors>,
-    pub(crate) local_origins: Arc<LocalOrigins>,
-    pub(crate) replica: Arc<Replica>,
-    pub(crate) gossip: Arc<Gossip>,
-    pub(crate) neighbours: Arc<Neighbours>,
-    pub(crate) links: Links,
-    pub(crate) nodes: Arc<dyn Nodes>,
-    pub(crate) avoided: Arc<Avoided>,
+pub struct Relay {
+    pub me: Member,
+    pub connectors: Arc<Connectors>,
+    pub local_origins: Arc<LocalOrigins>,
+    pub replica: Arc<Replica>,
+    pub gossip: Arc<Gossip>,
+    pub neighbours: Arc<Neighbours>,
+    pub links: Links,
+    pub nodes: Arc<dyn Nodes>,
+    pub avoided: Arc<Avoided>,
     /// The connections through each node, by `domain_name`.
-    pub(crate) open: Mutex<HashMap<NodeName, Arc<Quota<String>>>>,
-    pub(crate) pauses: Pauses,
-    pub(crate) detours: Detours,
+    pub open: Mutex<HashMap<NodeName, Arc<Quota<String>>>>,
+    pub pauses: Pauses,
+    pub detours: Detours,
 }
 
 impl fmt::Debug for Relay {
@@ -146,7 +147,7 @@ const NO_CONNECTOR: &str = "no connector is running: start `shoal tunnel run` be
 
 impl Relay {
     /// Connects to an origin for another node, and moves the bytes.
-    pub(crate) async fn answer(&self, origins: &Outbound, from: &NodeName, mut channel: Channel) {
+    pub async fn answer(&self, origins: &Outbound, from: &NodeName, mut channel: Channel) {
         let Ok(Ok(Some(frame))) = tokio::time::timeout(HANDSHAKE, channel.receiver.next()).await
         else {
             return;
@@ -232,7 +233,7 @@ impl Relay {
     }
 
     /// The nodes that say that they hold a connector of the tunnel `name`.
-    pub(crate) fn holders(&self, name: &str) -> Vec<Member> {
+    pub fn holders(&self, name: &str) -> Vec<Member> {
         let state = self.replica.state();
         let mark = tunnel::mark(state.secret(), name);
         let heard = self.gossip.heard();
@@ -244,12 +245,12 @@ impl Relay {
     }
 
     /// This node, in the region that it is in now.
-    pub(crate) fn member(&self) -> Member {
+    pub fn member(&self) -> Member {
         self.replica.state().member(&self.me.name).unwrap_or(&self.me).clone()
     }
 
     /// Whether an origin is reached via this node.
-    pub(crate) fn is_in_a_via(&self) -> bool {
+    pub fn is_in_a_via(&self) -> bool {
         let me = self.member();
         let state = self.replica.state();
         state.served_distributions().flat_map(|site| &site.origins).any(|it| me.is_among(&it.via))
@@ -284,7 +285,7 @@ impl Relay {
     }
 
     /// The RTT to `node`, if a connection to it is open.
-    pub(crate) fn rtt_to(&self, node: &NodeName) -> Option<Duration> {
+    pub fn rtt_to(&self, node: &NodeName) -> Option<Duration> {
         if *node == self.me.name {
             return Some(Duration::ZERO);
         }

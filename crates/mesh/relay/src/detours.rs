@@ -35,19 +35,19 @@ pub(crate) struct Detours {
 
 impl Relay {
     /// The nodes that this one reaches only through another, each with that one.
-    pub(crate) fn detours(&self) -> Vec<(NodeName, NodeName)> {
+    pub fn detours(&self) -> Vec<(NodeName, NodeName)> {
         let mut known = lock(&self.detours.known);
         known.retain(|node, _| self.is_cut_off_from(node));
         known.clone().into_iter().collect()
     }
 
     /// Whether this node reaches `node`, and may pass bytes on to it.
-    pub(crate) async fn reaches(&self, node: NodeName) -> bool {
+    pub async fn reaches(&self, node: NodeName) -> bool {
         self.me.tiers.may_vote() && self.links.prepare(&Target::Node(node)).await.is_ok()
     }
 
     /// Passes the bytes of `channel` on to the node that its first frame names.
-    pub(crate) async fn answer_detour(&self, mut channel: Channel) {
+    pub async fn answer_detour(&self, mut channel: Channel) {
         let frame = tokio::time::timeout(HANDSHAKE, channel.receiver.next()).await;
         let Ok(Ok(Some(frame))) = frame else { return };
         let Ok(DetourDial { node, dial }) = DetourDial::decode(&frame) else { return };

@@ -50,7 +50,7 @@ impl Pauses {
 
 impl Relay {
     /// Carries out a peer's `notice`, and returns whether all connections through it have ended.
-    pub(crate) async fn pause(&self, origins: &Outbound, notice: PauseRelay) -> bool {
+    pub async fn pause(&self, origins: &Outbound, notice: PauseRelay) -> bool {
         let PauseRelay { node, will_return } = notice;
         if node == self.me.name || self.replica.state().member(&node).is_none() {
             return true;
@@ -87,7 +87,7 @@ impl Relay {
     }
 
     /// Ends each pause when its node relays again, for as long as this one runs.
-    pub(crate) async fn end_pauses(self: Arc<Self>) {
+    pub async fn end_pauses(self: Arc<Self>) {
         let mut pauses = self.pauses.0.subscribe();
         while let Ok(all) = pauses.wait_for(|all| !all.is_empty()).await.map(|all| all.clone()) {
             join_all(all.iter().map(|(node, pause)| self.end_if_over(node, *pause))).await;
