@@ -7,5 +7,4 @@ pub(crate) mod cache_shares;
 pub mod trial;
 pub(crate) mod journal;
 pub(crate) mod canary;
-pub(crate) mod shields;
 pub(crate) mod history;

@@ -106,7 +106,7 @@ pub(crate) fn start(
     endless(serve::tend(world.clone()).boxed());
     endless(offload::run(serve::upkeep(world.clone())).boxed());
     endless(news::log_outliers(world.outliers.clone()).boxed());
-    endless(crate::serving::shields::keep(follow.clone(), services.relay.clone()).boxed());
+    endless(shields::keep(follow.clone(), services.relay.clone()).boxed());
     endless(services.dns_records.clone().keep().boxed());
     endless(services.relay.clone().end_pauses().boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());

@@ -32,7 +32,7 @@ const FALLBACK_TICKS: u64 = 25;
 const SURVEYS_MAX: usize = 32;
 
 /// Places shields whenever this node leads, until the future is dropped.
-pub(crate) async fn keep(follow: Arc<Follow>, relay: Arc<Relay>) {
+pub async fn keep(follow: Arc<Follow>, relay: Arc<Relay>) {
     let surveyor = Arc::new(Surveyor { follow, relay, turns: Semaphore::new(SURVEYS_MAX) });
     let mut leader = Leader::default();
     loop {
