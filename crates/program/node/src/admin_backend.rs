@@ -25,6 +25,7 @@ use model::{
     Sealed, SecretName,
 };
 use offload::spawn_blocking;
+use pki::renewal::Papers;
 use tokio::sync::oneshot;
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
@@ -34,7 +35,6 @@ use crate::cluster::foundation::Foundation;
 use crate::config::{Config, FirstSite};
 use crate::lifecycle::control::Control;
 use crate::mesh::directory::Directory;
-use crate::pki::renewal::Papers;
 use crate::queries;
 use crate::services::Services;
 use crate::serving::trial;

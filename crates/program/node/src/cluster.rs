@@ -11,3 +11,4 @@ pub(crate) mod ways;
 pub(crate) mod rtts;
 pub(crate) mod news;
 pub(crate) mod leaving;
+pub mod enrol;

@@ -5,6 +5,7 @@ mod access_logs;
 mod admin;
 mod cache;
 pub mod families;
+pub(crate) mod expiring_files;
 mod file;
 mod first_site;
 mod flags;

@@ -14,16 +14,14 @@ mod dns_records;
 mod serving;
 mod cluster;
 mod mesh;
-mod pki;
-mod commit;
 mod data;
 pub mod config;
 mod system;
 
+pub use cluster::enrol;
 pub use config::families;
 pub use data::{directory, lost_log, member_file, migration, shelf};
 pub use lifecycle::{check, restart};
-pub use pki::{certify, enrol, region_search};
 pub use run::run;
 pub use serving::{countries, trial};
 pub use system::{advertise, logging};

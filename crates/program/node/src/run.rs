@@ -11,10 +11,13 @@ use futures_util::future::{BoxFuture, LocalBoxFuture};
 use gateway::{CertificateFiles, Shutdown, WatchedCertificate};
 use model::Tier;
 use offload::spawn_blocking;
+use pki::certificates::{Sources, Supply};
+use pki::session_keys;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_backend;
+use crate::cluster::enrol;
 use crate::cluster::foundation::{Foundation, load_credentials};
 use crate::cluster::{join, leaving};
 use crate::config::Config;
@@ -28,8 +31,6 @@ use crate::lifecycle::{background, restart};
 use crate::listeners::ports::Ports;
 use crate::listeners::sockets::Sockets;
 use crate::listeners::{name_server, viewers};
-use crate::pki::certificates::{Sources, Supply};
-use crate::pki::{enrol, session_keys};
 use crate::services::Services;
 use crate::system::systemd;
 

@@ -18,6 +18,10 @@ use gateway::WatchedCertificate;
 use machine::Machine;
 use membership::{Gossip, Neighbours};
 use origins::{Outbound, Reach};
+use pki::certificate_wait::CertificateWait;
+use pki::certify::Certifier;
+use pki::certify::keyring::Keyring;
+use pki::vault::Vault;
 use placement::routing::Last;
 use relay::connectors::Connectors;
 use relay::{LocalOrigins, Relay};
@@ -27,8 +31,10 @@ use tokio::sync::watch;
 use wire::gossip::Delivery;
 
 use crate::cluster::clock::Skew;
+use crate::cluster::enrol;
 use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
+use crate::config::expiring_files::ExpiringFiles;
 use crate::config::{Config, OriginSettings};
 use crate::data::access_keys::{AccessKeys, SharedKeys};
 use crate::data::dns_credentials::DnsCredentials;
@@ -40,12 +46,6 @@ use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
 use crate::mesh::nodes::MeshNodes;
 use crate::mesh::peer_drain::PeerDrain;
-use crate::pki::certificate_wait::CertificateWait;
-use crate::pki::certify::Certifier;
-use crate::pki::certify::enrolment::SecretEnrolment;
-use crate::pki::certify::keyring::Keyring;
-use crate::pki::expiring_files::ExpiringFiles;
-use crate::pki::vault::Vault;
 use crate::queries::{self, Sources};
 use crate::routing::Routing;
 use crate::routing::guide::{Guide, Learned};
@@ -427,7 +427,7 @@ fn certifier(
         keyring: Keyring::open(&config.data_dir)?,
         nodes: nodes(foundation, neighbours),
         trusted: config.tls_dir.join("ca.pem"),
-        secret_enrolment: SecretEnrolment::of(config, foundation.member.is_none()),
+        secret_enrolment: enrol::secret_enrolment(config, foundation.member.is_none()),
         follow: follow.clone(),
         group: foundation.raft.group.clone(),
         neighbours: neighbours.clone(),

@@ -12,6 +12,7 @@ use follow::Replica;
 use machine::Machine;
 use model::test_switches::scaled;
 use model::{Instance, LogPosition, Member};
+use pki::renewal::{self, Papers};
 use transport::{Credentials, Identity, Links, Local};
 use wire::hello::Mesh;
 
@@ -23,7 +24,6 @@ use crate::data::{directory, lost_log, migration};
 use crate::mesh::directory::Directory;
 use crate::mesh::dispatcher::Dispatcher;
 use crate::mesh::raft::Messages;
-use crate::pki::renewal::{self, Papers};
 
 /// The parts of a node that its services need.
 pub(crate) struct Foundation {
@@ -62,7 +62,11 @@ impl Foundation {
     pub(crate) async fn lay(config: &Config) -> anyhow::Result<Foundation> {
         let credentials = Arc::new(load_credentials(config)?);
         let identity = credentials.identity().clone();
-        let papers = Arc::new(Papers::new(config, credentials.clone()));
+        let papers = Arc::new(Papers::new(
+            [&config.data_dir, &config.tls_dir],
+            config.region.clone(),
+            credentials.clone(),
+        ));
         directory::create_marked(&config.data_dir)?;
         directory::hide_logs(&config.data_dir)?;
         for disk in &config.cache.disks {

@@ -13,12 +13,12 @@ use machine::Machine;
 use model::dns::{DnsRecord, DomainReport, DomainState, NameServerReport, RecordType};
 use model::dns_provider::ProviderKind;
 use model::{Host, Moment};
+use pki::commit::commit;
 use placement::routing::{AddressSelector, EdgeSurvey, Hold};
 use serve::lock;
 
 use super::Provider;
 use super::challenges::Progress;
-use crate::commit::commit;
 
 /// Why a task of a domain has failed.
 #[derive(Debug, thiserror::Error)]

@@ -9,9 +9,9 @@ use gateway::{CertificateFiles, WatchedCertificate};
 use machine::Machine;
 use transport::JoinSecret;
 
+use crate::cluster::enrol;
 use crate::cluster::foundation;
 use crate::config::Config;
-use crate::pki::enrol;
 use crate::serving::countries::Atlas;
 
 /// The content of the files that a reload can replace.

@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use manage::view::Reloaded;
+use pki::certificates::Supply;
 use relay::LocalOrigins;
 use tokio::sync::watch;
 
 use crate::config::{Config, Effect};
 use crate::lifecycle::check::Files;
-use crate::pki::certificates::Supply;
 use crate::serving::countries::Atlas;
 use crate::serving::journal::Journal;
 use crate::system::logging;
@@ -42,7 +42,7 @@ pub(crate) struct Reloader {
     pub(crate) certificates: Option<Arc<tokio::sync::Mutex<Supply>>>,
     pub(crate) countries: Arc<Atlas>,
     pub(crate) journal: Arc<Journal>,
-    pub(crate) certificate_files: Arc<crate::pki::expiring_files::ExpiringFiles>,
+    pub(crate) certificate_files: Arc<crate::config::expiring_files::ExpiringFiles>,
     pub(crate) local_origins: Arc<LocalOrigins>,
     pub(crate) is_edge: bool,
 }

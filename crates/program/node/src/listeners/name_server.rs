@@ -8,8 +8,8 @@ use std::time::Duration;
 use control::Command;
 use dns::Server;
 use follow::Follow;
+use pki::commit::commit;
 
-use crate::commit::commit;
 use crate::config::{Config, DnsSettings};
 use crate::listeners::sockets::{Role, Sockets};
 use crate::routing::names::Names;

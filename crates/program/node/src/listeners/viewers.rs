@@ -10,6 +10,7 @@ use gateway::{Certificates, Listener, SessionKeys};
 use model::sort::CollectTree;
 use model::{DistributionName, Host};
 use offload::spawn_blocking;
+use pki::certificates::Supply;
 use serve::World;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -17,7 +18,6 @@ use transport::{Batching, BbrFactory};
 
 use crate::config::Config;
 use crate::listeners::sockets::{Role, Sockets};
-use crate::pki::certificates::Supply;
 
 /// The pause between two looks at the files of the certificates.
 const LOOK: Duration = Duration::from_secs(2);

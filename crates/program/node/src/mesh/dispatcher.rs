@@ -13,6 +13,7 @@ use gateway::SessionKeys;
 use membership::Gossip;
 use model::{NodeName, Region, Tier};
 use origins::Outbound;
+use pki::certify::{Certifier, enrolment};
 use relay::Relay;
 use serve::World;
 use tracing::Instrument;
@@ -30,7 +31,6 @@ use wire::regions::{Locate, Location, RegionsDigest};
 use crate::mesh::directory::Directory;
 use crate::mesh::peer_drain::PeerDrain;
 use crate::mesh::{commands, exchange, observation};
-use crate::pki::certify::{Certifier, enrolment};
 
 /// What peers may talk to.
 pub(crate) struct Dispatcher {

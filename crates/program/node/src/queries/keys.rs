@@ -11,11 +11,11 @@ use control::acme::Account;
 use follow::nodes::Handlers;
 use model::SecretName;
 use offload::spawn_blocking;
+use pki::vault::Vault;
 use wire::backup::{ExportError, ExportKeys};
 use wire::query::QueryError;
 
 use super::Sources;
-use crate::pki::vault::Vault;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, query: ExportKeys| async move {

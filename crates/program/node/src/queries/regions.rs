@@ -13,11 +13,11 @@ use follow::nodes::Handlers;
 use machine::Machine;
 use model::sort::{self, CollectTree};
 use model::{Member, Moment, NodeName, Region};
+use pki::relocation;
 use placement::regions;
 use wire::regions::{Locate, Location, RegionsDigest, Relocate};
 
 use super::Sources;
-use crate::pki::relocation;
 
 /// Nodes that a new machine measures; each costs it 50 kB at most.
 const MEASURED_MAX: usize = 64;

@@ -11,12 +11,12 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use machine::Machine;
 use model::{NodeName, Region, Tiers};
+use pki::region_search::RegionSearch;
 use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
 use node::config::Config;
-use node::region_search::RegionSearch;
 use node::{directory, enrol};
 use terminal::output;
 
@@ -213,7 +213,7 @@ mod tests {
         use control::Refusal::{InviteUsed, NoSuchInvite};
         let [a, b] = ["a", "b"].map(|name| name.parse().unwrap());
         for reason in
-            [InviteUsed.to_string(), NoSuchInvite.to_string(), node::certify::other_name(&a, &b)]
+            [InviteUsed.to_string(), NoSuchInvite.to_string(), pki::certify::other_name(&a, &b)]
         {
             assert!(is_about_token(&reason), "{reason}");
         }

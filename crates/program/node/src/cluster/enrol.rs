@@ -14,6 +14,10 @@ use anyhow::{Context, anyhow, ensure};
 use follow::join_all;
 use machine::Machine;
 use model::{NodeName, Region, Tiers};
+use pki::certify::enrolment::SecretEnrolment;
+use pki::certify::keyring::Keyring;
+use pki::region_search::RegionSearch;
+use pki::renewal;
 use rand::seq::SliceRandom;
 use transport::{
     Applicant, Authority, Credentials, JoinListener, JoinRequest, JoinResponse, JoinSecret,
@@ -24,10 +28,6 @@ use wire::regions::Locate;
 use crate::config::Config;
 use crate::data::directory;
 use crate::data::member_file::MemberFile;
-use crate::pki::certify::enrolment::response_without_log;
-use crate::pki::certify::keyring::Keyring;
-use crate::pki::region_search::RegionSearch;
-use crate::pki::renewal;
 
 /// The name of a mesh that created its own CA.
 const MESH: &str = "shoal";
@@ -102,6 +102,20 @@ pub fn create_mesh(
         authority.issue(name, region, tiers, Validity::of_node(now))?.save(tls_dir)?;
     }
     Ok(())
+}
+
+/// How this node answers machines with the join secret, if it has one. `is_new` says that the node has never been in a mesh.
+pub(crate) fn secret_enrolment(config: &Config, is_new: bool) -> Option<SecretEnrolment> {
+    let without_log = response_without_log(config, is_new);
+    Some(SecretEnrolment { secret_file: config.join_secret_file.clone()?, without_log })
+}
+
+/// The response of a node that has no log, to any request.
+fn response_without_log(config: &Config, is_new: bool) -> JoinResponse {
+    match is_new {
+        true => JoinResponse::NoMesh { founder: config.bootstrap.then(|| config.name.clone()) },
+        false => JoinResponse::Refused("it belongs to a mesh, and is still joining".into()),
+    }
 }
 
 /// The pause before a new machine asks again; random, so that those who collided do not again.

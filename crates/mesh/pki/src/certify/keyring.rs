@@ -14,26 +14,26 @@ use futures_util::future::BoxFuture;
 use transport::{Authority, TransportError};
 use wire::enrol::{Certified, Certify, SigningKey};
 
-use crate::pki::certify::{Certifier, is_present};
+use crate::certify::{Certifier, is_present};
 
 /// The extension of the directory while it is written or deleted: with only some of its files, the
 /// node would not start after a crash.
 const PARTIAL: &str = "partial";
 
 /// The authority, if this node has its key.
-pub(crate) struct Keyring {
+pub struct Keyring {
     directory: PathBuf,
     held: RwLock<Option<Arc<Authority>>>,
 }
 
 impl Keyring {
     /// The directory of the authority's key in a node's data directory.
-    pub(crate) fn place(data_dir: &Path) -> PathBuf {
+    pub fn place(data_dir: &Path) -> PathBuf {
         data_dir.join("authority")
     }
 
     /// Reads the key, if there is one.
-    pub(crate) fn open(data_dir: &Path) -> Result<Keyring, TransportError> {
+    pub fn open(data_dir: &Path) -> Result<Keyring, TransportError> {
         let directory = Keyring::place(data_dir);
         drop(fs::remove_dir_all(directory.with_extension(PARTIAL)));
         let held = match directory.exists() {
@@ -44,7 +44,7 @@ impl Keyring {
     }
 
     /// The authority, if its key is here.
-    pub(crate) fn authority(&self) -> Option<Arc<Authority>> {
+    pub fn authority(&self) -> Option<Arc<Authority>> {
         self.held.read().expect("nothing panics while it is held").clone()
     }
 

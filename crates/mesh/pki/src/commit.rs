@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use transport::Refused;
 
 /// Puts a command of this node into the log, and waits until this node has applied it.
-pub(crate) async fn commit(node: &Follow, command: Command) -> Result<(), Refused> {
+pub async fn commit(node: &Follow, command: Command) -> Result<(), Refused> {
     let id = CommandId(node.host.dice());
     let receipt = follow::submit(node, id, command, Level::Committed, SUBMIT).await;
     let position = receipt.map_err(|error| Refused(error.to_string()))?.progressed.position;

@@ -4,8 +4,8 @@
 //! Only nodes with the authority's key can do that; the others ask one of them. The log decides who
 //! may have a certificate, and its date (`control`, `state/certificates.rs`).
 
-pub(crate) mod enrolment;
-pub(crate) mod keyring;
+pub mod enrolment;
+pub mod keyring;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -26,34 +26,34 @@ use wire::enrol::{Certified, Certify, Enrolment, Issued, Short};
 use wire::hello::{Kind, Mesh};
 use wire::regions::{Locate, Location};
 
+use crate::certify::enrolment::SecretEnrolment;
+use crate::certify::keyring::Keyring;
 use crate::commit::commit;
-use crate::pki::certify::enrolment::SecretEnrolment;
-use crate::pki::certify::keyring::Keyring;
 
 /// Issues certificates, or has them issued.
-pub(crate) struct Certifier {
+pub struct Certifier {
     /// The mesh.
-    pub(crate) mesh: Mesh,
+    pub mesh: Mesh,
     /// The roster entry of this node.
-    pub(crate) me: Member,
+    pub me: Member,
     /// Its address behind a NAT.
-    pub(crate) private_address: Option<SocketAddr>,
+    pub private_address: Option<SocketAddr>,
     /// The authority's key, if it is here.
-    pub(crate) keyring: Keyring,
+    pub keyring: Keyring,
     /// The authorities that this node trusts.
-    pub(crate) trusted: PathBuf,
+    pub trusted: PathBuf,
     /// How it answers machines with the join secret, if it has one.
-    pub(crate) secret_enrolment: Option<SecretEnrolment>,
+    pub secret_enrolment: Option<SecretEnrolment>,
     /// The log.
-    pub(crate) follow: Arc<Follow>,
+    pub follow: Arc<Follow>,
     /// The Raft group.
-    pub(crate) group: Group,
+    pub group: Group,
     /// The other nodes.
-    pub(crate) neighbours: Arc<Neighbours>,
+    pub neighbours: Arc<Neighbours>,
     /// The connections to them.
-    pub(crate) links: Links,
+    pub links: Links,
     /// Queries to them.
-    pub(crate) nodes: Arc<dyn Nodes>,
+    pub nodes: Arc<dyn Nodes>,
 }
 
 fn refused(reason: impl ToString) -> Refused {
@@ -71,7 +71,7 @@ pub fn other_name(invited: &NodeName, name: &NodeName) -> String {
 impl Certifier {
     /// Issues a certificate to a new machine. If that has a `name`, the token must be for it.
     /// `region` only counts if the token names none.
-    pub(crate) async fn enrol(
+    pub async fn enrol(
         &self,
         request: Enrolment,
         name: Option<NodeName>,
@@ -97,13 +97,13 @@ impl Certifier {
     }
 
     /// The same if it has not expired.
-    pub(crate) fn still_invited(&self, secret: Short) -> Result<control::Invited, Refused> {
+    pub fn still_invited(&self, secret: Short) -> Result<control::Invited, Refused> {
         let invited = Some(self.invited(secret)?).filter(|invited| now() < invited.expires);
         invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))
     }
 
     /// Asks the leader for the region of a new machine.
-    pub(crate) async fn locate(&self, request: Locate) -> Result<Location, Refused> {
+    pub async fn locate(&self, request: Locate) -> Result<Location, Refused> {
         let peers = self.neighbours.peers();
         if let Some(member) = peers.iter().find(|peer| peer.name == request.name) {
             return Ok(Location::Listed(member.region.clone()));
@@ -123,12 +123,12 @@ impl Certifier {
     }
 
     /// Whether the mesh can issue certificates: the authority's key may also be offline.
-    pub(crate) async fn can_issue(&self) -> bool {
+    pub async fn can_issue(&self) -> bool {
         self.keyring.authority().is_some() || is_present(&self.ask(Certify::Presence).await)
     }
 
     /// Answers another node.
-    pub(crate) async fn answer(&self, from: PeerIdentity, asked: Bytes) -> Result<Bytes, Refused> {
+    pub async fn answer(&self, from: PeerIdentity, asked: Bytes) -> Result<Bytes, Refused> {
         let asked = Certify::decode(&asked).map_err(refused)?;
         let Some(authority) = self.keyring.authority() else {
             return Ok(Certified::Absent.encode());
@@ -158,7 +158,7 @@ impl Certifier {
     }
 
     /// Asks the voters, one after the other, until one has the authority's key.
-    pub(crate) async fn ask(&self, asked: Certify) -> Option<Result<Certified, Refused>> {
+    pub async fn ask(&self, asked: Certify) -> Option<Result<Certified, Refused>> {
         let mut peers = self.neighbours.peers();
         peers.retain(|peer| peer.tiers.may_vote() && peer.name != self.me.name);
         // A single vote changes hands when its node stops, and the key may have stayed behind.
@@ -246,7 +246,7 @@ impl Certifier {
     }
 
     /// The addresses of a few live nodes, this one first.
-    pub(crate) fn seeds(&self) -> Vec<SocketAddr> {
+    pub fn seeds(&self) -> Vec<SocketAddr> {
         let state = self.follow.replica.state();
         let peers = self.neighbours.peers();
         let is_alive = |name: &NodeName| peers.iter().any(|peer| peer.name == *name && peer.alive);

@@ -13,18 +13,17 @@ use model::{NodeName, Region};
 use transport::{Credentials, Links, Refused, TransportError, Validity};
 use wire::enrol::Short;
 
-use crate::config::Config;
-use crate::pki::certify::Certifier;
-use crate::pki::certify::keyring::Keyring;
+use crate::certify::Certifier;
+use crate::certify::keyring::Keyring;
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// The longest pause between two attempts.
 const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// The certificate that this node uses.
-pub(crate) struct Papers {
+pub struct Papers {
     data_dir: PathBuf,
-    pub(crate) directory: PathBuf,
+    pub directory: PathBuf,
     /// The region in the settings; the node would not start with a certificate for another.
     pub(crate) configured_region: Option<Region>,
     name: NodeName,
@@ -32,37 +31,41 @@ pub(crate) struct Papers {
 }
 
 impl Papers {
-    /// The files that `config` names, which hold `credentials`.
-    pub(crate) fn new(config: &Config, credentials: Arc<Credentials>) -> Papers {
+    /// The files in `tls_dir`, which hold `credentials`.
+    pub fn new(
+        [data_dir, tls_dir]: [&Path; 2],
+        configured_region: Option<Region>,
+        credentials: Arc<Credentials>,
+    ) -> Papers {
         Papers {
-            data_dir: config.data_dir.clone(),
-            directory: config.tls_dir.clone(),
-            configured_region: config.region.clone(),
+            data_dir: data_dir.to_owned(),
+            directory: tls_dir.to_owned(),
+            configured_region,
             name: credentials.identity().name.clone(),
             current: ArcSwap::new(credentials),
         }
     }
 
     /// The certificate, its key and the authorities that this node trusts.
-    pub(crate) fn credentials(&self) -> Arc<Credentials> {
+    pub fn credentials(&self) -> Arc<Credentials> {
         self.current.load_full()
     }
 
     /// When the certificate expires, in seconds since 1970.
-    pub(crate) fn expires(&self) -> u64 {
+    pub fn expires(&self) -> u64 {
         let until = end(self.credentials().validity()).duration_since(UNIX_EPOCH);
         until.unwrap_or_default().as_secs()
     }
 
     /// The fingerprint of the authority that issued it, for join tokens.
-    pub(crate) fn authority(&self) -> Short {
+    pub fn authority(&self) -> Short {
         self.credentials().fingerprint()
     }
 }
 
 /// Reads the certificate of the node `name`. If that is not valid now and the node has the CA's key,
 /// it signs a new one: it could not reach the log with the old one.
-pub(crate) fn load(
+pub fn load(
     data_dir: &Path,
     tls_dir: &Path,
     name: &NodeName,
@@ -96,7 +99,7 @@ fn pause(validity: Validity) -> Duration {
 }
 
 /// Keeps the certificate valid, for as long as the node runs.
-pub(crate) async fn keep(papers: Arc<Papers>, links: Links, certifier: Arc<Certifier>) {
+pub async fn keep(papers: Arc<Papers>, links: Links, certifier: Arc<Certifier>) {
     let (mut used, mut told) = (String::new(), None);
     let mut retry_at = UNIX_EPOCH;
     loop {

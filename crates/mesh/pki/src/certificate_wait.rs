@@ -10,20 +10,20 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use follow::Follow;
 use wire::gossip::Delivery;
 
-use crate::pki::vault::Vault;
+use crate::vault::Vault;
 
 const NO_KEY: &str = "waiting for the key to the certificates, which takes a quorum and another \
     edge with HTTPS. If none will return, remove them with `shoal delete node`";
 
 /// Remembers that the wait is over.
 #[derive(Default)]
-pub(crate) struct CertificateWait {
+pub struct CertificateWait {
     is_over: AtomicBool,
 }
 
 impl CertificateWait {
     /// What this node waits for, given its last `delivery`.
-    pub(crate) fn reason(
+    pub fn reason(
         &self,
         follow: &Follow,
         vault: &Vault,

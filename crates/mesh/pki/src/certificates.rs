@@ -17,17 +17,17 @@ use model::limits::secrets::CERTIFICATES_LACKING_MAX;
 use model::{CertificateName, LogPosition, SecretName};
 use wire::gossip::Delivery;
 
-use crate::pki::vault::Vault;
+use crate::vault::Vault;
 
 /// Where the certificates of this node come from.
-pub(crate) struct Sources {
-    pub(crate) files: CertificateFiles,
-    pub(crate) follow: Arc<Follow>,
-    pub(crate) vault: Arc<Vault>,
+pub struct Sources {
+    pub files: CertificateFiles,
+    pub follow: Arc<Follow>,
+    pub vault: Arc<Vault>,
 }
 
 /// Keeps the certificates for viewers' connections up to date.
-pub(crate) struct Supply {
+pub struct Supply {
     sources: Sources,
     distributed: BTreeMap<CertificateName, Distributed>,
     certificates: Arc<Certificates>,
@@ -51,7 +51,7 @@ struct Distributed {
 
 impl Supply {
     /// Reads all certificates.
-    pub(crate) fn open(
+    pub fn open(
         sources: Sources,
         certificates: Arc<Certificates>,
         delivery: Arc<ArcSwapOption<Delivery>>,
@@ -64,18 +64,18 @@ impl Supply {
     }
 
     /// The position of the last change in the log that it has seen.
-    pub(crate) fn as_of(&self) -> LogPosition {
+    pub fn as_of(&self) -> LogPosition {
         self.as_of
     }
 
     /// Serves `files` instead of the files that it had.
-    pub(crate) fn replace_files(&mut self, files: CertificateFiles) {
+    pub fn replace_files(&mut self, files: CertificateFiles) {
         self.sources.files = files;
         self.publish();
     }
 
     /// Reads what has changed.
-    pub(crate) fn look(&mut self) {
+    pub fn look(&mut self) {
         let now = Machine.wall();
         let state = Arc::clone(&self.sources.follow.replica.state());
         let in_files = self.sources.files.look(now);
@@ -95,7 +95,7 @@ impl Supply {
 
     /// Reports certificates that cannot be served, each once. An edge that has just joined gets the
     /// key for them a moment later, so this is for when nothing changes.
-    pub(crate) fn report(&mut self) {
+    pub fn report(&mut self) {
         for (name, one) in &mut self.distributed {
             if one.told == one.error {
                 continue;

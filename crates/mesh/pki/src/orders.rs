@@ -11,7 +11,7 @@ use gateway::Pair;
 use machine::Machine;
 use model::{Certificate, CertificateOrigin, Sealed, SecretName};
 
-use crate::pki::vault::Vault;
+use crate::vault::Vault;
 
 /// What this node offers to the client of the certificate authority.
 struct Desk(Arc<Vault>);
@@ -37,7 +37,7 @@ impl Safe for Desk {
 }
 
 /// Orders, renews and revokes certificates, for as long as the node runs.
-pub(crate) async fn keep(
+pub async fn keep(
     follow: Arc<Follow>,
     nodes: Arc<dyn Nodes>,
     vault: Arc<Vault>,

@@ -31,12 +31,7 @@ const ANSWER: Duration = Duration::from_secs(5);
 
 /// Follows the keys of the other edges until the future is dropped. An edge without HTTPS must do
 /// so too, since it may be the first.
-pub(crate) async fn keep(
-    keys: Arc<SessionKeys>,
-    links: Links,
-    neighbours: Arc<Neighbours>,
-    me: NodeName,
-) {
+pub async fn keep(keys: Arc<SessionKeys>, links: Links, neighbours: Arc<Neighbours>, me: NodeName) {
     let mut changed = neighbours.changed();
     loop {
         let others = other_edges(&neighbours, &me);

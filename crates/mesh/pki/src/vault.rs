@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, seal};
 
 use crate::commit::commit;
-use crate::pki::renewal::Papers;
+use crate::renewal::Papers;
 
 /// The file of this edge's key in its data directory.
 const FILE: &str = "edge.key";
@@ -54,7 +54,7 @@ pub(crate) enum VaultError {
 }
 
 /// The vault of the mesh, and what this node has of its keys.
-pub(crate) struct Vault {
+pub struct Vault {
     me: Member,
     papers: Arc<Papers>,
     follow: Arc<Follow>,
@@ -67,7 +67,7 @@ pub(crate) struct Vault {
 
 impl Vault {
     /// The vault, for a node that cannot open it.
-    pub(crate) fn new(
+    pub fn new(
         me: &Member,
         papers: &Arc<Papers>,
         follow: &Arc<Follow>,
@@ -84,7 +84,7 @@ impl Vault {
     }
 
     /// Lets this node open the vault, with the key in its data directory, if it is an edge.
-    pub(crate) fn for_edge(mut self, data_dir: &Path) -> Result<Vault, TransportError> {
+    pub fn for_edge(mut self, data_dir: &Path) -> Result<Vault, TransportError> {
         if self.me.tiers.contains(Tier::Edge) {
             self.own = Some(SealingKey::at(&data_dir.join(FILE))?);
         }
@@ -92,12 +92,12 @@ impl Vault {
     }
 
     /// Whether this node may open secrets.
-    pub(crate) fn is_for_edge(&self) -> bool {
+    pub fn is_for_edge(&self) -> bool {
         self.own.is_some()
     }
 
     /// Seals a secret, so that all edges can read it.
-    pub(crate) fn seal(&self, name: &SecretName, secret: &[u8]) -> Result<Sealed, VaultError> {
+    pub fn seal(&self, name: &SecretName, secret: &[u8]) -> Result<Sealed, VaultError> {
         let state = Arc::clone(&self.follow.replica.state());
         if state.vault().drawn().is_none() {
             return Err(VaultError::Missing);
@@ -110,7 +110,7 @@ impl Vault {
     }
 
     /// Opens the secret of that name, on an edge.
-    pub(crate) fn open(&self, name: &SecretName) -> Result<Vec<u8>, VaultError> {
+    pub fn open(&self, name: &SecretName) -> Result<Vec<u8>, VaultError> {
         self.open_in(&self.follow.replica.state(), name)
     }
 
@@ -120,7 +120,7 @@ impl Vault {
     }
 
     /// Opens a secret as `state` has it.
-    pub(crate) fn open_in(&self, state: &State, name: &SecretName) -> Result<Vec<u8>, VaultError> {
+    pub fn open_in(&self, state: &State, name: &SecretName) -> Result<Vec<u8>, VaultError> {
         let sealed = state.vault().secret(name).ok_or(VaultError::NoSecret)?;
         let (vault, key) = self.key(state).ok_or(VaultError::Closed)?;
         key.open(&vault.name_of_secret(name), sealed).map_err(|_| VaultError::NotOpened)
@@ -237,7 +237,7 @@ impl Trust for Known<'_> {
 }
 
 /// Does this edge's part for the vault, for as long as the node runs.
-pub(crate) async fn keep(vault: Arc<Vault>) {
+pub async fn keep(vault: Arc<Vault>) {
     let replica = &vault.follow.replica;
     let mut waited = 0;
     loop {

@@ -13,27 +13,20 @@ use model::limits::{CLOCK_SKEW_MAX, ENROLMENT};
 use transport::{Applicant, JoinRequest, JoinResponse, JoinSecret, Refused};
 use wire::enrol::{Enrolment, Issued, Short};
 
+use crate::certify::Certifier;
 use crate::commit::commit;
-use crate::config::Config;
-use crate::pki::certify::Certifier;
 
 /// How a node with a join secret answers.
-pub(crate) struct SecretEnrolment {
+pub struct SecretEnrolment {
     /// Read for each request, so that the secret can be replaced without a restart.
-    pub(crate) secret_file: PathBuf,
+    pub secret_file: PathBuf,
     /// The response while this node has no log.
-    pub(crate) without_log: JoinResponse,
+    pub without_log: JoinResponse,
 }
 
 impl SecretEnrolment {
-    /// None without a join secret. `is_new` says that the node has never been in a mesh.
-    pub(crate) fn of(config: &Config, is_new: bool) -> Option<SecretEnrolment> {
-        let without_log = response_without_log(config, is_new);
-        Some(SecretEnrolment { secret_file: config.join_secret_file.clone()?, without_log })
-    }
-
     /// The present secret. The reason for a failure is only logged, since anybody may be asking.
-    pub(crate) fn secret(&self) -> Result<JoinSecret, Refused> {
+    pub fn secret(&self) -> Result<JoinSecret, Refused> {
         JoinSecret::read(&self.secret_file).map_err(|error| {
             tracing::warn!("new nodes cannot join: {:#}", anyhow::Error::new(error));
             Refused("it cannot read its join secret: see its log".into())
@@ -41,16 +34,8 @@ impl SecretEnrolment {
     }
 }
 
-/// The response of a node that has no log, to any request.
-pub(crate) fn response_without_log(config: &Config, is_new: bool) -> JoinResponse {
-    match is_new {
-        true => JoinResponse::NoMesh { founder: config.bootstrap.then(|| config.name.clone()) },
-        false => JoinResponse::Refused("it belongs to a mesh, and is still joining".into()),
-    }
-}
-
 /// Answers an authenticated request.
-pub(crate) async fn answer(certifier: Arc<Certifier>, request: JoinRequest) -> JoinResponse {
+pub async fn answer(certifier: Arc<Certifier>, request: JoinRequest) -> JoinResponse {
     if let Some(enrolment) = &certifier.secret_enrolment
         && certifier.follow.replica.state().mesh().is_none()
     {
