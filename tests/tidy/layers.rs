@@ -8,10 +8,11 @@ use super::workspace::{Crate, crates, fake};
 /// So many layers at the bottom have no I/O, clock, randomness or runtime.
 const PURE_LAYERS: usize = 7;
 /// What else runs in the simulator, which replaces the network and the disks of these crates.
-const SIMULATED: [&str; 4] = ["sim", "adapters", "consensus", "membership"];
+/// `consensus` uses the threads of `offload` only for a real disk.
+const SIMULATED: [&str; 5] = ["sim", "adapters", "consensus", "membership", "offload"];
 /// The only module of the program that may use `local`. The parser needs `local::demo` too.
 const DEMO: &str = "crates/program/cli/src/command/demo";
-const ARCHITECTURE: &str = "crates/README.md";
+const ARCHITECTURE: &str = "docs/internals/crates.md";
 
 /// Whether a crate is in one of the layers without I/O.
 pub(super) fn is_pure(name: &str) -> bool {

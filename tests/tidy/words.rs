@@ -49,8 +49,7 @@ fn retired_words_are_found_in_names_of_any_style() {
 
 #[test]
 fn glossary_names_types_that_exist() {
-    let map = &file("crates/README.md").unwrap().text;
-    let glossary = map.split("\n## ").find(|it| it.starts_with("Glossary")).unwrap();
+    let glossary = &file("docs/internals/glossary.md").unwrap().text;
     let rows = glossary.lines().filter(|line| line.starts_with("| ")).skip(1);
     let cells = Vec::from_iter(rows.map(|row| row.split('`').nth(1).unwrap()));
     assert!(cells.len() >= 30);
