@@ -13,12 +13,13 @@ pub(crate) use foundation::{DISTRIBUTION, HOSTS, distribution};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use local::{Manner, Matrix, Origin, Protocol, Wires};
 use model::NodeName;
+use parking_lot::RwLock;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};

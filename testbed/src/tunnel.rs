@@ -12,11 +12,12 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Context;
 use local::{Matrix, Pace, Protocol, Route, Way};
 use model::NodeName;
+use parking_lot::RwLock;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -191,7 +192,7 @@ impl Inner {
     fn route(&self, way: &Way) -> Option<Route> {
         match way.from.is_none() || way.to.is_none() {
             true => Matrix::default().route(way),
-            false => self.matrix.read().unwrap_or_else(PoisonError::into_inner).route(way),
+            false => self.matrix.read().route(way),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use local::Origin;
 use local::client::{self, Call};
-use node::host::Machine;
+use machine::Machine;
 use tokio::process::Command;
 use transport::{Authority, Validity};
 

@@ -1,7 +1,7 @@
 //! Injects and ends faults. There is one list of active faults: the link matrix is computed from
 //! it, and a node is only started again when no fault in the list keeps it down.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -71,7 +71,7 @@ impl Daemon {
             }
         }
         if let Fault::Link { change } = fault {
-            change.check(&self.matrix.read().unwrap_or_else(PoisonError::into_inner), whom)?;
+            change.check(&self.matrix.read(), whom)?;
         }
         let only_origins = whom.iter().all(|name| self.origins.contains_key(name));
         ensure!(
@@ -112,7 +112,7 @@ impl Daemon {
         for Active { fault, whom, .. } in self.active().values() {
             fault.draw(&mut matrix, whom, &members);
         }
-        *self.matrix.write().unwrap_or_else(PoisonError::into_inner) = matrix;
+        *self.matrix.write() = matrix;
         if let Emulator::Tunnels(tunnels) = &self.emulator {
             tunnels.reload_matrix();
         }

@@ -5,9 +5,10 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use configparser::ini::Ini;
+use parking_lot::Mutex;
 use policy::sigv4::AccessKey;
 
 /// Enough for hundreds of profiles with session tokens.
@@ -75,7 +76,7 @@ impl AwsCredentials {
 impl WatchedFile {
     fn current(&self) -> Loaded {
         let version = version(&self.path);
-        let (known, key) = &mut *self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        let (known, key) = &mut *self.read.lock();
         if *known != version {
             *known = version;
             match load(&self.path, &self.profile) {

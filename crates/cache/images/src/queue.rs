@@ -2,10 +2,11 @@
 //! the addresses of a site. Background jobs get what the others leave.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use model::limits::images::WAITING_MAX;
 use model::{DistributionName, Party};
+use parking_lot::{Mutex, MutexGuard};
 use ports::ImageClient;
 use tokio::sync::oneshot;
 
@@ -118,7 +119,7 @@ impl FairQueue {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -220,11 +221,11 @@ mod tests {
         let order = Mutex::new(Vec::new());
         let job = async |&(name, cost): &(&str, u64)| {
             let _permit = queue.acquire(&client(name), 1, cost).await;
-            order.lock().unwrap().push(name.to_owned());
+            order.lock().push(name.to_owned());
             tokio::task::yield_now().await;
         };
         join_all(jobs.iter().map(job)).await;
-        order.into_inner().unwrap().join(" ")
+        order.into_inner().join(" ")
     }
 
     #[tokio::test]

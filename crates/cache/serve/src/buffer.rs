@@ -17,12 +17,13 @@ pub(crate) mod cutter;
 pub(crate) mod download;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::Waker;
 
 use caching::Storability;
 use model::object::Head;
 use model::{CacheKey, LogPosition, Moment, RequestHeaders, Tags};
+use parking_lot::{Mutex, MutexGuard};
 use ports::BodyError;
 use ports::account::Source;
 use ports::entry::proof::Proof;
@@ -222,7 +223,7 @@ impl FillBuffer {
     /// Locks the state. The lock is never held across an `await`, and a panic leaves the state
     /// consistent.
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.lock()
     }
 
     pub(crate) fn provenance(&self) -> Provenance {

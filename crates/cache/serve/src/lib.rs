@@ -80,7 +80,7 @@ pub use world::World;
 pub use world::fills::Fills;
 pub use world::flights::Flights;
 pub use world::health::outages::Outage;
-pub use world::health::{HealthTable, Mark, Sight, lock};
+pub use world::health::{HealthTable, Mark, Sight};
 pub use world::limiter::Limiter;
 pub use world::marks::Credentials;
 pub use world::permit::{OriginClient, OriginPermit};

@@ -9,12 +9,13 @@
 mod meter;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::test_switches::scaled;
 use model::{CacheKey, Member, Moment, NodeName, Tier};
+use parking_lot::{Mutex, MutexGuard};
 use ports::Mesh;
 use wire::gossip::Slowness;
 
@@ -161,7 +162,7 @@ impl Outliers {
     }
 
     fn lock(&self) -> MutexGuard<'_, Peers> {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+        self.peers.lock()
     }
 }
 

@@ -1,9 +1,10 @@
 //! Counts what each site holds of a limit that all sites share, by the rule in `flow::quota`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use model::DistributionName;
+use parking_lot::{Mutex, MutexGuard};
 
 /// A limit that no site can use up for the others.
 #[derive(Debug)]
@@ -53,7 +54,7 @@ impl<K: Ord + Clone> Quota<K> {
     }
 
     fn lock(&self) -> MutexGuard<'_, Usage<K>> {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+        self.usage.lock()
     }
 }
 

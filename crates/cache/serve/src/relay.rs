@@ -4,7 +4,7 @@
 //! here. Nothing is changed, repeated or stored.
 
 use std::future::ready;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_channel::mpsc;
@@ -12,12 +12,12 @@ use futures_util::stream::{self, BoxStream, PollNext};
 use futures_util::{FutureExt, StreamExt};
 use model::Tier;
 use model::limits::HINTS_MAX;
+use parking_lot::Mutex;
 use ports::{Body, Chunk, Interim, OriginAnswer, OriginError, OriginRequest};
 use wire::relay::{RelayFailure, RelayFrame, RelayHead, RelayRequest};
 
 use crate::origin::{self, signing};
 use crate::world::World;
-use crate::world::health::lock;
 use crate::world::permit::OriginPermit;
 
 type Frames = BoxStream<'static, RelayFrame>;
@@ -27,7 +27,7 @@ pub fn answer(world: Arc<World>, request: Bytes) -> BoxStream<'static, Bytes> {
     let (sender, interims) = mpsc::channel(HINTS_MAX);
     let sender = Mutex::new(sender);
     let interim: Interim = Arc::new(move |status, headers| {
-        drop(lock(&sender).try_send(RelayFrame::Interim(status, headers)));
+        drop(sender.lock().try_send(RelayFrame::Interim(status, headers)));
     });
     let response = async move {
         fetch(&world, &request, interim).await.unwrap_or_else(|| only(RelayFrame::NotSent))

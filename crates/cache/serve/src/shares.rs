@@ -9,12 +9,13 @@
 //! or from the start if it asks for an event stream.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Poll, Waker};
 
 use futures_util::future::{Either, poll_fn, select};
 use model::limits::FETCH_TO_STREAM;
 use model::{Moment, Party};
+use parking_lot::{Mutex, MutexGuard};
 use ports::{Body, Host};
 
 /// What is in progress, by viewer address.
@@ -73,7 +74,7 @@ impl Shares {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Party, Taken>> {
-        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+        self.taken.lock()
     }
 
     /// The number of shares that `party` has.
@@ -172,7 +173,7 @@ impl Drop for Share {
 
 impl Turn {
     fn lock(&self) -> MutexGuard<'_, Called> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn call(&self, now: Moment) {

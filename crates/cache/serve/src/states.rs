@@ -1,8 +1,6 @@
 //! The states of a request in the cache (`obtain`, and `slice::open` for one slice) and of a fill
 //! (`fill`), in their order.
 
-use std::sync::PoisonError;
-
 use ports::account::StateLog;
 
 /// Defines each state with those that may follow it.
@@ -100,7 +98,7 @@ impl Transitions {
     #[inline]
     fn write(&self, change: impl FnOnce(&mut Vec<String>)) {
         if let Some(log) = &self.log {
-            change(&mut log.lock().unwrap_or_else(PoisonError::into_inner));
+            change(&mut log.lock());
         }
     }
 }

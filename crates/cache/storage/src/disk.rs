@@ -31,15 +31,16 @@ mod writer;
 mod tests;
 
 use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{self, Sender};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{io, thread};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use model::{CacheKey, DistributionName, Moment, Secret};
+use parking_lot::{Mutex, MutexGuard};
 use ports::{Entry, Host, Ownership};
 use tokio::sync::oneshot;
 
@@ -165,7 +166,7 @@ impl Disk {
         let volume = self.shared.volume.load();
         [Ownership::Owned, Ownership::Duplicate].map(|ownership| Tally {
             bytes: volume.as_ref().map_or(0, |volume| volume.places.bytes_of(ownership)),
-            eviction_age: lock(&self.shared.eviction_ages)[ownership as usize],
+            eviction_age: self.shared.eviction_ages.lock()[ownership as usize],
         })
     }
 
@@ -176,7 +177,7 @@ impl Disk {
     /// Gives these sites their shares, and all others none.
     pub(crate) fn set_shares(&self, shares: Arc<Shares>) {
         if self.shared.shares.swap(shares.clone()) != shares {
-            let queue = lock(&self.queue);
+            let queue = self.queue.lock();
             queue.iter().for_each(|queue| drop(queue.send(Work::SetShares)));
         }
     }
@@ -195,7 +196,7 @@ impl Disk {
     /// The same, or none if it has failed lately.
     pub(crate) fn usable_bytes(&self) -> u64 {
         let is_recent = |moment| self.shared.context.host.now().since(moment) < PROBATION;
-        if lock(&self.shared.failed_at).is_some_and(is_recent) { 0 } else { self.bytes() }
+        if self.shared.failed_at.lock().is_some_and(is_recent) { 0 } else { self.bytes() }
     }
 
     /// Writes `entry` soon, unless too much is waiting.
@@ -225,13 +226,13 @@ impl Disk {
             let sums = record.body_sums(id);
             let site = entry.distribution().cloned();
             let offer = Box::new(Offer { record, sums, site, bytes, ownership, occasion });
-            lock(&self.queue).as_ref().is_some_and(|queue| queue.send(Work::Write(offer)).is_ok())
+            self.queue.lock().as_ref().is_some_and(|queue| queue.send(Work::Write(offer)).is_ok())
         };
         if !is_taken {
             shared.queued_bytes.fetch_sub(bytes, Relaxed);
             shared.dropped.fetch_add(1, Relaxed);
         } else if (queued - bytes..queued).contains(&PAUSE_BYTES_MAX) {
-            lock(&self.writer).iter().for_each(|writer| writer.thread().unpark());
+            self.writer.lock().iter().for_each(|writer| writer.thread().unpark());
         }
     }
 
@@ -245,7 +246,7 @@ impl Disk {
     /// Overwrites all that it has of some URLs, and counts the records.
     pub(crate) async fn erase(&self, erasure: Arc<Erasure>) -> io::Result<u64> {
         let (answer, erased) = oneshot::channel();
-        let queue = lock(&self.queue).clone();
+        let queue = self.queue.lock().clone();
         let is_sent = queue.is_some_and(|queue| queue.send(Work::Erase(erasure, answer)).is_ok());
         let gone = || io::Error::other("the node stops");
         if is_sent { erased.await.map_err(|_| gone())? } else { Err(gone()) }
@@ -387,15 +388,15 @@ impl Disk {
 
     /// Writes what is waiting, and ends.
     pub(crate) fn close(&self) {
-        drop(lock(&self.queue).take());
-        let writer = lock(&self.writer).take();
+        drop(self.queue.lock().take());
+        let writer = self.writer.lock().take();
         writer.map(thread::JoinHandle::join);
     }
 }
 
 impl Shared {
     fn condition(&self) -> MutexGuard<'_, Condition> {
-        lock(&self.condition)
+        self.condition.lock()
     }
 
     /// Changes the condition, and logs that.
@@ -420,13 +421,13 @@ impl Shared {
     }
 
     fn has_just_failed(&self, key: &CacheKey) -> bool {
-        lock(&self.failed_reads).has(print(key), self.context.host.now())
+        self.failed_reads.lock().has(print(key), self.context.host.now())
     }
 
     /// Notes a read that was given up after `timeout`.
     fn note_timeout(&self, key: &CacheKey, timeout: Duration) {
         let reason = format!("a read took more than {} ms", timeout.as_millis());
-        let failure = lock(&self.failed_reads).add(print(key), self.context.host.now());
+        let failure = self.failed_reads.lock().add(print(key), self.context.host.now());
         let directory = self.options.directory.display();
         match failure {
             Failure::Counted => {}
@@ -441,10 +442,6 @@ impl Shared {
         self.rests_until.store(until.as_nanos() as u64, Relaxed);
         self.change_to(Condition::Resting(reason));
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A number that changes whenever the machine is started; a random one if it does not say.

@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 /// Evictions that are remembered, each in 16 bytes.
 const REMEMBERED_MAX: usize = 32_768;
@@ -41,7 +42,7 @@ impl Evicted {
     /// Notes that a value was evicted that had answered `hits` requests.
     pub(crate) fn note(&self, url: (&str, &str), hits: u8) {
         let noted = Noted { url: self.hasher.hash_one(url), second: self.second(), hits };
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last.lock();
         if last.len() >= REMEMBERED_MAX {
             last.pop_front();
         }
@@ -51,7 +52,7 @@ impl Evicted {
     /// The last eviction of a value with this URL.
     pub(crate) fn find(&self, url: (&str, &str)) -> Option<Eviction> {
         let url = self.hasher.hash_one(url);
-        let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = self.last.lock();
         let found = last.iter().rev().find(|noted| noted.url == url)?;
         let ago = Duration::from_secs(self.second().saturating_sub(found.second).into());
         Some(Eviction { ago, hits: found.hits })
@@ -82,6 +83,6 @@ mod tests {
         assert_eq!(evicted.find(("b.example", "/")), None);
         (0..REMEMBERED_MAX).for_each(|at| evicted.note(("c.example", &at.to_string()), 0));
         assert_eq!(evicted.find(("a.example", "/")), None);
-        assert_eq!(evicted.last.lock().unwrap().len(), REMEMBERED_MAX);
+        assert_eq!(evicted.last.lock().len(), REMEMBERED_MAX);
     }
 }

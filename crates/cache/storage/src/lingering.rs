@@ -5,7 +5,9 @@
 //! for the longest time. So viewers who stop reading cannot hold more memory than this limit, and
 //! active readers are affected last.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::Weigh;
 
@@ -37,7 +39,7 @@ impl<V: Weigh> Lingering<V> {
             return;
         }
         let bytes = value.weight();
-        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.held.lock();
         held.values.push((value, bytes));
         held.bytes += bytes;
         let gone =
@@ -100,7 +102,7 @@ mod tests {
             .collect();
         let left: Vec<u32> =
             readers.iter().filter_map(|reader| Some(reader.upgrade()?.read_at)).collect();
-        assert_eq!((left, lingering.held.lock().unwrap().bytes), (vec![7, 9, 8], 30));
+        assert_eq!((left, lingering.held.lock().bytes), (vec![7, 9, 8], 30));
     }
 
     #[test]
@@ -114,6 +116,6 @@ mod tests {
         let last = Arc::downgrade(&third);
         lingering.hold(third);
         assert!(reader.upgrade().is_some() && last.upgrade().is_some());
-        assert_eq!(lingering.held.lock().unwrap().bytes, 20);
+        assert_eq!(lingering.held.lock().bytes, 20);
     }
 }

@@ -10,12 +10,13 @@ mod queues;
 mod shares;
 mod mirrors;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use model::cache_share::Percentages;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
 use model::{CacheKey, DistributionName};
+use parking_lot::{Mutex, MutexGuard};
 use ports::{Demand, HITS_MAX, Mirrored, Ownership};
 use wire::caches::ByOwnership;
 
@@ -109,7 +110,7 @@ impl<V: Weigh> Memory<V> {
     /// Gives these sites their shares, and all others none. It goes through all values.
     pub fn set_shares(&self, shares: impl IntoIterator<Item = (DistributionName, Percentages)>) {
         let sites = Arc::new(shares::sites(shares, self.shards.len() as u64, self.shard_bytes));
-        self.shards.iter().for_each(|shard| lock(shard).set_sites(&self.table, sites.clone()));
+        self.shards.iter().for_each(|shard| shard.lock().set_sites(&self.table, sites.clone()));
         #[expect(clippy::iter_over_hash_type, reason = "a site only evicts its own values")]
         for (name, (_, site)) in &*sites {
             self.trim(name, site, site.max.unwrap_or(u64::MAX));
@@ -118,7 +119,7 @@ impl<V: Weigh> Memory<V> {
 
     /// Bytes of the values of each site that has a share.
     pub fn usage(&self) -> Vec<(DistributionName, u64)> {
-        let sites = lock(&self.shards[0]).usage.sites().clone();
+        let sites = self.shards[0].lock().usage.sites().clone();
         sites.iter().map(|(name, (_, site))| (name.clone(), site.bytes())).collect()
     }
 
@@ -145,7 +146,7 @@ impl<V: Weigh> Memory<V> {
     }
 
     pub(crate) fn occupancy(&self) -> ByOwnership {
-        occupancy::total(&Vec::from_iter(self.shards.iter().map(|shard| lock(shard).tallies)))
+        occupancy::total(&Vec::from_iter(self.shards.iter().map(|shard| shard.lock().tallies)))
     }
 
     /// Holds `value`, which is not in the store, for its readers, as long as there is room.
@@ -163,7 +164,7 @@ impl<V: Weigh> Memory<V> {
         let body = (value.hits() == HITS_MAX).then(|| value.lent_body())?;
         let mirror = self.mirrors.offer(body, value.read_at(), self.bytes_max() / MIRRORS_SHARE)?;
         for shard in &self.shards {
-            let evicted = lock(shard).shrink(&self.table, self.room());
+            let evicted = shard.lock().shrink(&self.table, self.room());
             evicted.into_iter().for_each(|value| self.evict(value));
         }
         // If the value has left meanwhile, nobody else would remove its mirror.
@@ -198,7 +199,7 @@ impl<V: Weigh> Memory<V> {
 
     /// Bytes in the store, with mirrors and its own overhead for each value.
     pub fn bytes(&self) -> u64 {
-        self.shards.iter().map(|shard| lock(shard).bytes()).sum::<u64>() + self.mirrors.bytes()
+        self.shards.iter().map(|shard| shard.lock().bytes()).sum::<u64>() + self.mirrors.bytes()
     }
 
     /// Bytes that it may have.
@@ -230,7 +231,7 @@ impl<V: Weigh> Memory<V> {
     fn trim(&self, name: &DistributionName, site: &Arc<Site>, bytes: u64) {
         let mut empty_shards = 0;
         while site.bytes() > bytes && empty_shards < self.shards.len() {
-            let mut shard = lock(&self.shards[site.next_shard(self.shards.len())]);
+            let mut shard = self.shards[site.next_shard(self.shards.len())].lock();
             // The shares may have changed meanwhile.
             let known = shard.usage.find(Some(name)).filter(|(_, now)| Arc::ptr_eq(now, site));
             let evicted = known.map(|(id, _)| *id).and_then(|id| shard.evict_of(&self.table, id));
@@ -259,12 +260,8 @@ impl<V: Weigh> Memory<V> {
     }
 
     fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Queues> {
-        lock(&self.shards[key.ring_point() as u32 as usize % self.shards.len()])
+        self.shards[key.ring_point() as u32 as usize % self.shards.len()].lock()
     }
-}
-
-fn lock(shard: &Mutex<Queues>) -> MutexGuard<'_, Queues> {
-    shard.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The memory that a value uses, with the store's own overhead.

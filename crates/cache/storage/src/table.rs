@@ -6,7 +6,8 @@
 //! can choose URLs that crowd one place.
 
 use std::mem;
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
+
+use parking_lot::{RwLock, RwLockReadGuard};
 
 /// The first bits of a hash select a part. Each has its own lock, and grows alone.
 const PART_BITS: u32 = 8;
@@ -45,7 +46,7 @@ impl<V> Table<V> {
     /// Lets `change` insert, change or remove the value with this print.
     pub(crate) fn update<T>(&self, print: u64, change: impl FnOnce(&mut Option<V>) -> T) -> T {
         let (part, hash) = self.locate(print);
-        let mut part = self.parts[part].write().unwrap_or_else(PoisonError::into_inner);
+        let mut part = self.parts[part].write();
         let found = part.search(hash);
         let mut value = found.ok().and_then(|at| part.slots[at].1.take());
         let result = change(&mut value);
@@ -90,7 +91,7 @@ impl<V> Table<V> {
     }
 
     fn read(&self, part: usize) -> RwLockReadGuard<'_, Part<V>> {
-        self.parts[part].read().unwrap_or_else(PoisonError::into_inner)
+        self.parts[part].read()
     }
 }
 

@@ -4,7 +4,7 @@
 //! purged or expired one returns. While that ends in no hit, the pauses double.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -13,10 +13,10 @@ use http::Method;
 use model::behavior::ViewerProtocolPolicy;
 use model::limits::origins::PAGE_HOSTS_MAX;
 use model::{Distribution, DistributionName, Host, Moment, Path, Tier};
+use parking_lot::Mutex;
 use policy::Scheme;
 use ports::Account;
 use ports::account::Verdict;
-use serve::lock;
 
 use crate::decision::Decision;
 use crate::describe::url_in;
@@ -74,7 +74,7 @@ impl Pages {
         }
         let ViewerRequest { scheme, port, .. } = *request;
         let base = Base { scheme, host: request.resolved.requested_url.host.clone(), port };
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         let site = all.entry(request.site().name.clone()).or_default();
         match site.bases.iter().position(|it| *it == base) {
             Some(at) => drop(site.bases.remove(at)),
@@ -105,9 +105,9 @@ fn start_due(edge: &Arc<Edge>) {
             sites.entry(&site.name).or_default().push(site);
         }
     }
-    lock(&edge.pages.0).retain(|name, _| sites.contains_key(name));
+    edge.pages.0.lock().retain(|name, _| sites.contains_key(name));
     for (name, versions) in sites {
-        let pages = lock(&edge.pages.0).entry(name.clone()).or_default().begin(&versions);
+        let pages = edge.pages.0.lock().entry(name.clone()).or_default().begin(&versions);
         if let Some(pages) = pages {
             edge.world.host.spawn(refresh(edge.clone(), name.clone(), pages).boxed());
         }
@@ -169,7 +169,7 @@ async fn refresh(edge: Arc<Edge>, site: DistributionName, mut pages: Vec<Page>) 
             page.due = host.now().plus(page.pause);
         }
     }
-    if let Some(known) = lock(&edge.pages.0).get_mut(&site) {
+    if let Some(known) = edge.pages.0.lock().get_mut(&site) {
         known.pages = pages;
         known.is_running = false;
     }

@@ -11,7 +11,7 @@ mod sample;
 mod treatment;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::{Batch, Change, State};
@@ -22,8 +22,8 @@ use model::resource::Key;
 use model::sort::CollectTree;
 use model::test_switches::{scaled, timeout_factor};
 use model::{Host, Path, evidence};
+use parking_lot::Mutex;
 use ports::Functions;
-use serve::lock;
 use wire::rollouts::RehearsedSamples;
 
 use crate::Edge;
@@ -80,7 +80,7 @@ pub fn start_rehearsal(
 /// What the rehearsal has found so far. Asking keeps it going.
 pub fn rehearsal_findings(edge: &Edge, id: RehearsalId) -> Option<Findings> {
     let rehearsal = edge.rehearsals.get(id)?;
-    let mut progress = lock(&rehearsal.progress);
+    let mut progress = rehearsal.progress.lock();
     progress.asked_at = edge.world.host.now();
     Some(progress.findings.clone())
 }
@@ -88,17 +88,17 @@ pub fn rehearsal_findings(edge: &Edge, id: RehearsalId) -> Option<Findings> {
 /// Ends the rehearsal, once it has judged the requests that were answered until now.
 pub async fn end_rehearsal(edge: &Edge, id: RehearsalId) -> Option<(Findings, RehearsedSamples)> {
     let rehearsal = edge.rehearsals.get(id)?;
-    lock(&rehearsal.progress).is_ending = true;
+    rehearsal.progress.lock().is_ending = true;
     for _ in 0..LAST_TICKS * timeout_factor() {
         edge.world.host.sleep(TICK).await;
-        let progress = lock(&rehearsal.progress);
+        let progress = rehearsal.progress.lock();
         if progress.queue.is_empty() && progress.taken == 0 {
             break;
         }
     }
     edge.rehearsals.remove(id);
     let Progress { mut findings, samples, lookups, queue, taken, .. } =
-        std::mem::take(&mut *lock(&rehearsal.progress));
+        std::mem::take(&mut *rehearsal.progress.lock());
     findings.skipped += taken + queue.iter().map(|job| u64::from(job.weight)).sum::<u64>();
     let (samples, lookups) = (samples.into(), u64::from(lookups.hits) + u64::from(lookups.others));
     Some((findings, RehearsedSamples { samples, lookups, ..RehearsedSamples::default() }))
@@ -108,7 +108,7 @@ async fn run(edge: Arc<Edge>, id: RehearsalId, sandboxes: [Arc<Edge>; 2]) {
     let mut contents = Contents::default();
     while let Some(rehearsal) = edge.rehearsals.get(id) {
         let (jobs, asked_at) = {
-            let Progress { queue, asked_at, taken, .. } = &mut *lock(&rehearsal.progress);
+            let Progress { queue, asked_at, taken, .. } = &mut *rehearsal.progress.lock();
             let jobs: Vec<_> = queue.drain(..queue.len().min(BATCH)).collect();
             *taken = jobs.iter().map(|job| u64::from(job.weight)).sum();
             (jobs, *asked_at)
@@ -120,7 +120,7 @@ async fn run(edge: Arc<Edge>, id: RehearsalId, sandboxes: [Arc<Edge>; 2]) {
         for job in jobs {
             let current = Treatment::of(&sandboxes[0], &job).await;
             let candidate = Treatment::of(&sandboxes[1], &job).await;
-            let mut progress = lock(&rehearsal.progress);
+            let mut progress = rehearsal.progress.lock();
             progress.taken = progress.taken.saturating_sub(job.weight.into());
             sample::add(&edge.world, &mut progress.samples, &job, (&current, &candidate));
             note(&mut progress.findings, &mut contents, &job, (&current, &candidate));

@@ -7,10 +7,11 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::stamp::Stamp;
 
@@ -123,7 +124,7 @@ fn hash(file: &File, stamp: Stamp, is_complete: bool) -> Option<blake3::Hash> {
 }
 
 fn lock_hashes() -> MutexGuard<'static, Remembered> {
-    HASHES.lock().unwrap_or_else(PoisonError::into_inner)
+    HASHES.lock()
 }
 
 /// That of the first `length` bytes; `None` if they cannot be read, or not in time.

@@ -8,8 +8,10 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
+
+use parking_lot::Mutex;
 
 use crate::files::{Files, SETTINGS_FILES};
 use crate::root::Root;
@@ -67,14 +69,14 @@ impl Releases {
 
     /// The release that was current when that was last confirmed. Blocks, as all methods do.
     pub(crate) fn last(&self, now: SystemTime) -> io::Result<Arc<Release>> {
-        let last = lock(&self.current).clone();
+        let last = self.current.lock().clone();
         last.map_or_else(|| self.current(now), Ok)
     }
 
     /// The release that the folder is now.
     pub(crate) fn current(&self, now: SystemTime) -> io::Result<Arc<Release>> {
         let version = Version::of(&self.files)?;
-        let mut current = lock(&self.current);
+        let mut current = self.current.lock();
         if let Some(release) = current.as_ref().filter(|it| it.is(version)) {
             return Ok(release.clone());
         }
@@ -102,7 +104,7 @@ impl Releases {
             let settings = Some(settings.without_earlier(is_complete));
             let ended = Release { settings, ..Release::clone(&release) };
             if let Some(current) =
-                lock(&self.current).as_mut().filter(|it| Arc::ptr_eq(it, &release))
+                self.current.lock().as_mut().filter(|it| Arc::ptr_eq(it, &release))
             {
                 *current = Arc::new(ended);
             }
@@ -136,7 +138,7 @@ impl Release {
     /// Logs a `problem` of the path `within` the folder.
     pub(crate) fn log_once(&self, within: &str, problem: &str) {
         let line = format!("{}: {problem}", within.trim_start_matches('/'));
-        let mut logged = lock(&self.logged);
+        let mut logged = self.logged.lock();
         if logged.len() < LOGGED_MAX && !logged.contains(&line) {
             tracing::warn!("{}/{line}", self.root.path.display());
             logged.insert(line);
@@ -206,7 +208,7 @@ impl Release {
     /// Whether the one of the [`SETTINGS_FILES`] at the index `file` is as its author means it.
     fn is_complete(&self, file: usize, now: SystemTime) -> io::Result<bool> {
         let is_missing = self.version.settings[file].is_none_or(|it| it.length == 0);
-        let complete_at = lock(&self.complete_at)[file];
+        let complete_at = self.complete_at.lock()[file];
         if now < complete_at {
             let until = match is_missing {
                 true => "the folder has been unchanged for a minute, or the file has a line",
@@ -218,7 +220,7 @@ impl Release {
         } else if is_missing
             && let Some(changed) = self.root.change_after(now - MISSING_WAIT, now)?
         {
-            lock(&self.complete_at)[file] = changed + MISSING_WAIT;
+            self.complete_at.lock()[file] = changed + MISSING_WAIT;
             return Ok(false);
         }
         Ok(true)
@@ -250,8 +252,4 @@ impl Version {
         let is_new = move |it: &Stamp| !last.settings.contains(&Some(*it));
         self.settings.into_iter().flatten().filter(is_new).map(|it| it.changed)
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

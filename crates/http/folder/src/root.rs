@@ -9,10 +9,11 @@ use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
+use parking_lot::Mutex;
 use rustix::fs::{Mode, OFlags, ResolveFlags};
 use rustix::io::Errno;
 use walkdir::{DirEntry, WalkDir};
@@ -197,7 +198,7 @@ impl Root {
         }
         let stamp = Stamp::of(stat);
         let key = self.hasher.hash_one(stamp);
-        let public = || self.public.lock().unwrap_or_else(PoisonError::into_inner);
+        let public = || self.public.lock();
         if public().contains(&key) {
             return Ok(None);
         }

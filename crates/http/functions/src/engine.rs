@@ -6,7 +6,7 @@
 //! it is not run again.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,6 +16,7 @@ use futures_util::future::{BoxFuture, ready};
 use model::limits::functions::{READY_MAX, THREADS_MAX, TIME_MAX, WAIT_MAX, WAITING_MAX};
 use model::sort::CollectTree;
 use model::{DefinitionName, LogPosition};
+use parking_lot::{Condvar, Mutex};
 use policy::function::Flaw;
 use ports::{FunctionCall, FunctionFault};
 use rustix::process::setpriority_process;
@@ -95,7 +96,7 @@ struct Job {
 
 impl Drop for Engine {
     fn drop(&mut self) {
-        lock(&self.shared.waiting).is_over = true;
+        self.shared.waiting.lock().is_over = true;
         self.shared.arrived.notify_all();
     }
 }
@@ -115,7 +116,7 @@ impl ports::Functions for Engine {
             return ready(Err(FunctionFault::Busy)).boxed();
         }
         let (answer, answered) = oneshot::channel();
-        let mut waiting = lock(&self.shared.waiting);
+        let mut waiting = self.shared.waiting.lock();
         if waiting.jobs.len() >= WAITING_MAX {
             return ready(Err(FunctionFault::Busy)).boxed();
         }
@@ -138,7 +139,7 @@ impl ports::Functions for Engine {
 impl Engine {
     /// The functions that fail again and again, and since when, in seconds since 1970.
     pub fn failing(&self) -> Vec<(String, u64)> {
-        let records = lock(&self.shared.records);
+        let records = self.shared.records.lock();
         let failing = |(name, record): (&DefinitionName, &Record)| {
             Some((name.to_string(), record.failing_since?))
         };
@@ -153,7 +154,7 @@ impl Engine {
 
     /// What became of the calls of each function.
     pub fn counts(&self) -> BTreeMap<DefinitionName, Counts> {
-        let records = lock(&self.shared.records);
+        let records = self.shared.records.lock();
         records.iter().map(|(name, record)| (name.clone(), record.counts)).collect_tree()
     }
 }
@@ -200,7 +201,7 @@ impl Shared {
             }
             // Without a backlog, the thread has only waited for a CPU, and refusing helps nobody.
             let is_late = now().duration_since(since) > WAIT_MAX
-                && lock(&self.waiting).jobs.len() >= BACKLOG_MIN;
+                && self.waiting.lock().jobs.len() >= BACKLOG_MIN;
             if is_late || !self.enter(&call.function) {
                 _ = answer.send(Err(FunctionFault::Busy));
                 continue;
@@ -227,7 +228,7 @@ impl Shared {
     }
 
     fn next(&self) -> Option<Job> {
-        let mut waiting = lock(&self.waiting);
+        let mut waiting = self.waiting.lock();
         loop {
             if waiting.is_over {
                 return None;
@@ -235,19 +236,19 @@ impl Shared {
             if let Some(job) = waiting.jobs.pop_front() {
                 return Some(job);
             }
-            waiting = self.arrived.wait(waiting).unwrap_or_else(PoisonError::into_inner);
+            self.arrived.wait(&mut waiting);
         }
     }
 
     fn rests(&self, function: &Function, now: Instant) -> bool {
-        let records = lock(&self.records);
+        let records = self.records.lock();
         let until = records.get(&function.name).and_then(|record| record.rests_until);
         until.is_some_and(|until| now < until)
     }
 
     /// Notes that a call begins. Returns whether it may.
     fn enter(&self, function: &Function) -> bool {
-        let mut records = lock(&self.records);
+        let mut records = self.records.lock();
         let record = records.entry(function.name.clone()).or_default();
         let may = record.running == 0 || record.overlong != Some(function.version);
         record.running += u32::from(may);
@@ -279,7 +280,7 @@ impl Shared {
     }
 
     fn note(&self, function: &Function, how: impl FnOnce(&mut Record)) {
-        how(lock(&self.records).entry(function.name.clone()).or_default());
+        how(self.records.lock().entry(function.name.clone()).or_default());
     }
 
     fn warn(&self, function: &Function, what: &dyn std::fmt::Display) {
@@ -296,8 +297,4 @@ impl Shared {
 #[expect(clippy::disallowed_methods, reason = "it measures only its own queue")]
 fn now() -> Instant {
     Instant::now()
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

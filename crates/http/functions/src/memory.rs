@@ -6,9 +6,10 @@
 
 use std::collections::HashMap;
 use std::mem;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use model::CacheKey;
+use parking_lot::Mutex;
 use ports::FunctionCall;
 
 use crate::call::{Done, Needs};
@@ -40,7 +41,7 @@ enum Known {
 impl Memory {
     /// The result of `call`, if it is known.
     pub(crate) fn find(&self, call: &FunctionCall) -> Option<String> {
-        let mut halves = self.lock();
+        let mut halves = self.0.lock();
         match halves.find(&key(call, false))? {
             Known::Result(result) => Some(result.to_string()),
             Known::NeedsRequest => match halves.find(&key(call, true))? {
@@ -57,15 +58,11 @@ impl Memory {
         if call.request.is_empty() || done.needs == Needs::Call {
             return;
         }
-        let mut halves = self.lock();
+        let mut halves = self.0.lock();
         if done.needs == Needs::Request {
             halves.keep(key(call, false), Known::NeedsRequest);
         }
         halves.keep(key(call, done.needs == Needs::Request), Known::Result(result.as_str().into()));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Halves> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,12 +3,13 @@
 //! `serve` may keep its end for longer than the exchange lasts. The connection then uses a new pair
 //! for the next exchange, so that a late hint never reaches the wrong request.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::Waker;
 
 use futures_util::task::AtomicWaker;
 use http::{HeaderMap, StatusCode};
 use model::limits::INTERIMS_MAX;
+use parking_lot::{Mutex, MutexGuard};
 use ports::Interim;
 
 /// The connection's end, with the one for `serve`.
@@ -50,7 +51,7 @@ impl Interims {
 
 impl Shared {
     fn waiting(&self) -> MutexGuard<'_, Vec<(StatusCode, HeaderMap)>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 
     /// Queues an interim response. A `100` is dropped, since we send it ourselves, and a `101`,

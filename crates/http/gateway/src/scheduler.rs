@@ -11,13 +11,13 @@ mod share;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Wake, Waker};
 
 use http::{HeaderMap, HeaderName, HeaderValue};
-use http_core::lock;
 use model::fields::Common;
 use model::limits::streams::VIEWER_STREAMS_MAX;
+use parking_lot::{Mutex, MutexGuard};
 use serve::Headers;
 use tokio::time::Instant;
 
@@ -136,7 +136,7 @@ impl Scheduler {
         if matches!(update, Update::Weight(_)) && !self.has_signals.load(SeqCst) {
             return;
         }
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if state.update(stream, update) {
             return self.wake_first_of(state);
         }
@@ -155,7 +155,7 @@ impl Scheduler {
     /// Wakes the response that sends next, since the connection has room again.
     pub(crate) fn wake_first(&self) {
         if self.has_ready.load(SeqCst) {
-            self.wake_first_of(lock(&self.state));
+            self.wake_first_of(self.state.lock());
         }
     }
 
@@ -167,7 +167,7 @@ impl Scheduler {
     }
 
     fn set_ready(&self, stream: u64, is_ready: bool) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if let Some(listed) = state.listed.get_mut(&stream).filter(|it| it.is_ready != is_ready) {
             listed.is_ready = is_ready;
             self.wake_first_of(state);
@@ -292,7 +292,7 @@ impl Scheduled {
     #[inline]
     pub(crate) fn leave(&mut self) {
         if std::mem::take(&mut self.is_listed) {
-            let mut state = lock(&self.scheduler.state);
+            let mut state = self.scheduler.state.lock();
             state.listed.remove(&self.stream);
             self.scheduler.wake_first_of(state);
         }
@@ -300,7 +300,7 @@ impl Scheduled {
 
     /// The urgency of the bytes that it has now.
     pub(crate) fn urgency(&self) -> u8 {
-        let state = lock(&self.scheduler.state);
+        let state = self.scheduler.state.lock();
         let overtakes = self.has_message || state.share.turn == Some(self.stream);
         if overtakes { 0 } else { self.priority_in(&state).urgency }
     }
@@ -322,7 +322,7 @@ impl Scheduled {
     /// Returns whether it is the first.
     fn enqueue(&mut self, cx: &Context<'_>) -> bool {
         self.is_listed = true;
-        let mut state = lock(&self.scheduler.state);
+        let mut state = self.scheduler.state.lock();
         let priority = self.priority_in(&state);
         let round = Round { number: state.last_round, ..Round::default() };
         let new = || Listed {
@@ -351,7 +351,7 @@ impl Scheduled {
     fn demote_download(&mut self) {
         self.is_download = download::is_large(self.sent_bytes, self.content_type());
         if self.is_download
-            && let Some(listed) = lock(&self.scheduler.state).listed.get_mut(&self.stream)
+            && let Some(listed) = self.scheduler.state.lock().listed.get_mut(&self.stream)
         {
             listed.is_download = true;
             listed.priority = download::demoted(listed.priority);
@@ -359,7 +359,7 @@ impl Scheduled {
     }
 
     fn charge(&self, bytes: u64) {
-        let mut state = lock(&self.scheduler.state);
+        let mut state = self.scheduler.state.lock();
         let State { listed, sequential, last_round, share, .. } = &mut *state;
         let Some(Listed { priority, round, has_message, is_image, .. }) =
             listed.get_mut(&self.stream)

@@ -1,8 +1,9 @@
 //! When connections have to end: all of them when the node stops, and those that there are when it
 //! only should get no new viewers.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 /// Tells connections to end. Each finishes its running requests first.
@@ -37,16 +38,12 @@ impl Shutdown {
     /// Ends the connections that there are now. New ones are accepted.
     pub fn part(&self) {
         let next = self.all.child_token();
-        std::mem::replace(&mut *self.lock(), next).cancel();
+        std::mem::replace(&mut *self.present.lock(), next).cancel();
     }
 
     /// Is cancelled when a connection that begins now has to end. Each gets a token of its own: to
     /// look at it takes a lock, which they must not share.
     pub(crate) fn token(&self) -> CancellationToken {
-        self.lock().child_token()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, CancellationToken> {
-        self.present.lock().unwrap_or_else(PoisonError::into_inner)
+        self.present.lock().child_token()
     }
 }

@@ -1,8 +1,8 @@
 //! The time for `Date` and for ages. It is that of the other nodes if this machine's clock is wrong.
 
-use std::sync::{PoisonError, RwLock};
 use std::time::{Duration, SystemTime};
 
+use parking_lot::RwLock;
 use tokio::time::Instant;
 
 /// The corrected time at some instant. It runs on with the monotonic clock, so it stays right when
@@ -11,7 +11,7 @@ static CORRECTED: RwLock<Option<(Instant, SystemTime)>> = RwLock::new(None);
 
 /// The present time.
 pub fn now() -> SystemTime {
-    let corrected = *CORRECTED.read().unwrap_or_else(PoisonError::into_inner);
+    let corrected = *CORRECTED.read();
     corrected.map_or_else(wall, |(at, time)| time + at.elapsed())
 }
 
@@ -25,7 +25,7 @@ pub fn correct(offset_ms: Option<i64>) {
         time.duration_since(SystemTime::UNIX_EPOCH).is_ok_and(|since| since < LAST_DATE)
     };
     let corrected = offset_ms.and_then(shifted).filter(is_date).map(|time| (Instant::now(), time));
-    *CORRECTED.write().unwrap_or_else(PoisonError::into_inner) = corrected;
+    *CORRECTED.write() = corrected;
 }
 
 /// The year 9000: `Date` has four digits for years.

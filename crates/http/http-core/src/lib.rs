@@ -16,7 +16,6 @@ mod congestion;
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use tokio::io::AsyncWrite;
@@ -33,9 +32,4 @@ pub fn poll_write_slices(
         [only] => stream.poll_write(cx, only),
         _ => stream.poll_write_vectored(cx, slices),
     }
-}
-
-/// Locks a mutex, whatever has panicked while it was locked.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

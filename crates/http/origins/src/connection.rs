@@ -6,13 +6,13 @@
 use std::io::{self, ErrorKind};
 use std::net::Shutdown;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures_util::FutureExt;
-use http_core::lock;
 use model::limits::CHUNK_BYTES_MAX;
+use parking_lot::Mutex;
 use socket2::SockRef;
 use tokio::io::AsyncReadExt;
 use tokio::task::unconstrained;
@@ -70,7 +70,7 @@ impl Connection {
     pub(crate) fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         self.input.reserve(self.read_bytes);
         let mut room = (&mut self.input).limit(self.read_bytes);
-        let bytes = ready!(lock(&self.socket).poll_read(cx, &mut room))?;
+        let bytes = ready!(self.socket.lock().poll_read(cx, &mut room))?;
         let is_short = bytes < self.read_bytes / 2;
         if bytes == self.read_bytes {
             self.read_bytes = CHUNK_BYTES_MAX.min(2 * self.read_bytes);
@@ -83,20 +83,20 @@ impl Connection {
 
     /// Whether the whole request was sent, and nothing was read beyond its response.
     pub(crate) fn is_between_messages(&self) -> bool {
-        self.input.is_empty() && matches!(lock(&self.socket).sending, Sending::Complete)
+        self.input.is_empty() && matches!(self.socket.lock().sending, Sending::Complete)
     }
 
     /// Whether the origin has neither closed this idle connection nor sent anything on it. That
     /// takes a system call only if the runtime has seen an event on the socket.
     pub(crate) fn is_quiet(&self) -> bool {
         // Without `unconstrained`, a task that has used up its budget would see nothing.
-        unconstrained(lock(&self.socket).stream.read(&mut [0])).now_or_never().is_none()
+        unconstrained(self.socket.lock().stream.read(&mut [0])).now_or_never().is_none()
     }
 
     /// The socket for another protocol than HTTP, and the bytes that have already arrived.
     pub(crate) fn into_parts(self) -> (Stream, Bytes) {
         let socket = Arc::into_inner(self.socket).expect("no upload has a task before an answer");
-        let socket = socket.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let socket = socket.into_inner();
         // Copied, since they would keep the whole buffer in memory.
         (socket.stream, Bytes::copy_from_slice(&self.input))
     }

@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use aws_lc_rs::rand;
@@ -18,9 +18,9 @@ use hickory_resolver::net::NetError;
 use hickory_resolver::proto::op::Query;
 use hickory_resolver::proto::rr::RecordType;
 use hickory_resolver::{Hosts, TokioResolver};
-use http_core::lock;
 use model::Moment;
 use model::limits::origins::NAMES_MAX;
+use parking_lot::Mutex;
 use tokio::time::{self, Instant};
 
 /// The shortest time for which addresses are used, whatever their TTL.
@@ -91,7 +91,7 @@ impl Names {
 
     /// What is known of `host`, which may have the brackets of an IPv6 address.
     pub(crate) fn of(&self, host: &str) -> Arc<Name> {
-        let mut known = lock(&self.known);
+        let mut known = self.known.lock();
         if let Some(name) = known.get(host) {
             return Arc::clone(name);
         }
@@ -137,7 +137,7 @@ impl Name {
             let looked = tokio::spawn(Arc::clone(self).look());
             match self.patience(until) {
                 Some(patience) if time::timeout_at(patience, looked).await.is_err() => {
-                    let mut record = lock(&self.record);
+                    let mut record = self.record.lock();
                     if record.addresses.is_empty() {
                         return Ok(None);
                     }
@@ -147,7 +147,7 @@ impl Name {
             }
         }
         let now = self.now();
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         record.turn = record.turn.wrapping_add(1);
         match (&record.trouble, record.addresses.is_empty()) {
             (Some(trouble), true) => Err(trouble.clone()),
@@ -157,13 +157,13 @@ impl Name {
 
     /// The addresses after a lookup ahead of their TTL, since none of them answers.
     pub(crate) async fn addresses_anew(self: &Arc<Self>, until: Instant) -> Vec<IpAddr> {
-        lock(&self.record).doubt(Instant::now());
+        self.record.lock().doubt(Instant::now());
         self.addresses(until).await.ok().flatten().unwrap_or_default()
     }
 
     /// The lookup that is due for a name whose connections stay open.
     pub(crate) fn renewal(self: &Arc<Self>) -> Option<impl Future<Output = ()> + use<>> {
-        let is_used = !lock(&self.record).addresses.is_empty();
+        let is_used = !self.record.lock().addresses.is_empty();
         (is_used && self.is_due() && self.asking.try_lock().is_ok()).then(|| self.clone().look())
     }
 
@@ -173,7 +173,7 @@ impl Name {
 
     /// That of a new connection to `address`, which the name may have lost meanwhile.
     pub(crate) fn generation_of(&self, address: IpAddr) -> u64 {
-        let record = lock(&self.record);
+        let record = self.record.lock();
         self.generation() - u64::from(!record.addresses.contains(address))
     }
 
@@ -184,19 +184,19 @@ impl Name {
 
     /// Notes that a connection to `address` was opened.
     pub(crate) fn worked(&self, address: IpAddr) {
-        lock(&self.record).addresses.worked(address);
+        self.record.lock().addresses.worked(address);
     }
 
     /// Notes that there was no connection to `address`, or not soon enough.
     pub(crate) fn failed(&self, address: IpAddr) {
         let now = self.now();
-        lock(&self.record).addresses.failed(now, address);
+        self.record.lock().addresses.failed(now, address);
     }
 
     /// Until when a lookup is awaited; not at all if the last one had trouble and there are older
     /// addresses.
     fn patience(&self, until: Instant) -> Option<Instant> {
-        let record = lock(&self.record);
+        let record = self.record.lock();
         match (record.addresses.is_empty(), &record.trouble) {
             (true, _) => Some(until),
             (false, None) => Some(until.min(Instant::now() + STALE_AFTER)),
@@ -209,7 +209,7 @@ impl Name {
     }
 
     fn is_due(&self) -> bool {
-        lock(&self.record).due.is_some_and(|due| due <= Instant::now())
+        self.record.lock().due.is_some_and(|due| due <= Instant::now())
     }
 
     async fn look(self: Arc<Self>) {
@@ -218,7 +218,7 @@ impl Name {
             return;
         }
         let found = (self.directory)(self.host.clone()).await;
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         match found {
             Ok((addresses, ttl)) => {
                 if record.addresses.renew(addresses) {

@@ -17,11 +17,11 @@ pub(crate) mod fallback;
 mod slots;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
-use http_core::lock;
 use model::{Host, Origin};
+use parking_lot::Mutex;
 use ports::OriginError;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -62,7 +62,7 @@ impl Pool {
 
     /// The lane to `origin`, with or without TLS, for this purpose.
     pub(crate) fn lane(&self, origin: &Origin, tls: bool, purpose: Purpose) -> Arc<Lane> {
-        let mut lanes = lock(&self.lanes);
+        let mut lanes = self.lanes.lock();
         let known = lanes.get(&origin.domain_name);
         let known = known.and_then(|lanes| lanes.iter().find(|lane| lane.is(origin, tls, purpose)));
         if let Some(lane) = known {
@@ -102,12 +102,12 @@ impl Pool {
     }
 
     pub(crate) fn retire_connections(&self, domain_name: &str) {
-        let lanes = lock(&self.lanes);
+        let lanes = self.lanes.lock();
         lanes.get(domain_name).into_iter().flatten().for_each(|it| it.name.retire_connections());
     }
 
     pub(crate) fn close_retired(&self, domain_name: &str) {
-        for lane in lock(&self.lanes).get(domain_name).into_iter().flatten() {
+        for lane in self.lanes.lock().get(domain_name).into_iter().flatten() {
             lane.close_idle(Instant::now());
         }
     }
@@ -117,7 +117,7 @@ impl Pool {
             let through = lane.history.known().fallback()?.clone();
             Some(Fallback { endpoint: lane.to.endpoint(), through })
         };
-        lock(&self.lanes).values().flatten().filter_map(of).collect()
+        self.lanes.lock().values().flatten().filter_map(of).collect()
     }
 
     /// Regularly closes connections that were idle for too long, renews names, and rechecks lanes
@@ -128,7 +128,7 @@ impl Pool {
         loop {
             let now = ticks.tick().await;
             while rechecks.try_join_next().is_some() {}
-            lock(&self.lanes).retain(|_, lanes| {
+            self.lanes.lock().retain(|_, lanes| {
                 lanes.retain(|lane| lane.is_needed_at(now));
                 for lane in
                     lanes.iter().filter(|it| it.history.known().take_recheck(it.history.now()))
@@ -196,7 +196,7 @@ impl Lane {
 
     /// Closes the idle connections that get no more requests, and returns whether there are others.
     fn close_idle(&self, now: Instant) -> bool {
-        let mut idle = lock(&self.idle);
+        let mut idle = self.idle.lock();
         idle.retain(|kept| kept.is_usable_at(self, now));
         self.shared.close_idle(self, now) || !idle.is_empty()
     }
@@ -226,7 +226,7 @@ impl Lane {
     }
 
     fn take_idle(&self, host: &Host, affinity: Affinity) -> Option<Idle> {
-        let mut idle = lock(&self.idle);
+        let mut idle = self.idle.lock();
         let of = |owner| idle.iter().rposition(|kept| kept.link.is_for(host, owner));
         let at = affinity.pinned().and_then(of).or_else(|| of(Owner::Shared));
         if at.is_none() && idle.len() > self.slots.free() {
@@ -300,11 +300,11 @@ impl Lease {
     pub(crate) fn give_back(self) {
         let Lease { link, keep, slot } = self;
         // A stream's connection may be one more than the lane keeps.
-        let has_room = !slot.is_stream || lock(&slot.lane.idle).len() < slot.lane.slots.free();
+        let has_room = !slot.is_stream || slot.lane.idle.lock().len() < slot.lane.slots.free();
         let is_wanted = !keep.is_zero() && link.owner != Owner::Nobody && has_room;
         if is_wanted && link.connection.is_between_messages() {
             let kept = Idle { link, until: Instant::now() + keep };
-            lock(&slot.lane.idle).push(kept);
+            slot.lane.idle.lock().push(kept);
         }
     }
 }

@@ -4,14 +4,14 @@
 //! A streamed body is recorded as it is sent. Once it is longer than [`REPLAY_BYTES_MAX`], the
 //! request cannot be repeated.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use futures_util::{StreamExt, stream};
 use http::request::Parts;
 use http::{Method, Request};
-use http_core::lock;
 use model::limits::origins::REPLAY_BYTES_MAX;
+use parking_lot::Mutex;
 use ports::{Body, BodyError, BodyStream, Chunk};
 
 use crate::message::{Message, Outgoing, Upload};
@@ -54,7 +54,7 @@ impl Replay {
                 let recording = Recording { read: Some(Vec::new()), bytes: 0, rest: stream.fuse() };
                 let shared = Arc::new(Mutex::new(Some(recording)));
                 let kept = Kept::Recorded(Arc::clone(&shared), bytes);
-                let stream = stream::poll_fn(move |cx| match &mut *lock(&shared) {
+                let stream = stream::poll_fn(move |cx| match &mut *shared.lock() {
                     Some(recording) => recording.poll_next(cx),
                     None => Poll::Ready(Some(Err(BodyError::Closed))),
                 });
@@ -69,7 +69,7 @@ impl Replay {
         match self.0 {
             Kept::Copy(body) => Some(body),
             Kept::Recorded(shared, bytes) => {
-                let Recording { read, rest, .. } = lock(&shared).take()?;
+                let Recording { read, rest, .. } = shared.lock().take()?;
                 let stream = stream::iter(read?).map(Ok).chain(rest).boxed();
                 Some(Body::Stream { stream, bytes })
             }

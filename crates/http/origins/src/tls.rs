@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
-use http_core::lock;
 use http_core::tls::{HTTP_1, HTTP_2, provider};
 use model::Host;
 use model::limits::origins::ORIGIN_TLS_SETTINGS_MAX;
 use model::origin::OriginHttpVersion;
+use parking_lot::Mutex;
 use rustls::client::{ResolvesClientCert, WebPkiServerVerifier};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -66,7 +66,7 @@ impl Tls {
     async fn settings(&self, to: &Destination) -> Result<Arc<ClientConfig>, String> {
         let has_http2 = to.version == OriginHttpVersion::Http2;
         let kind = (to.name.clone(), to.roots.clone(), has_http2, to.is_anonymous);
-        if let Some(config) = lock(&self.settings).get(&kind) {
+        if let Some(config) = self.settings.lock().get(&kind) {
             return Ok(Arc::clone(config));
         }
         let own = to.roots.as_deref().map(read_roots).transpose()?.unwrap_or_default();
@@ -80,7 +80,7 @@ impl Tls {
         let name = server_name(if to.has_address() { &to.name } else { "localhost" })?;
         let trust = Trust { name, authorities, known: own, algorithms };
         let config = Arc::new(self.config(trust, to));
-        let mut kept = lock(&self.settings);
+        let mut kept = self.settings.lock();
         if kept.len() >= ORIGIN_TLS_SETTINGS_MAX {
             kept.clear();
         }

@@ -8,9 +8,9 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU8, AtomicU64};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use http::StatusCode;
 use http::header::SEC_WEBSOCKET_ACCEPT;
 use http_core::websocket;
 use model::limits::websockets;
+use parking_lot::{Mutex, MutexGuard};
 use ports::{Body, BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{self, Instant};
@@ -157,7 +158,7 @@ impl Duplex {
     }
 
     fn stream(&self) -> MutexGuard<'_, Stream> {
-        self.stream.lock().unwrap_or_else(PoisonError::into_inner)
+        self.stream.lock()
     }
 
     /// Awaits `step`, unless nothing moves for too long in either direction.

@@ -1,7 +1,5 @@
 //! The mesh's account with the authority. The first edge that works on an order registers it.
 
-use std::sync::PoisonError;
-
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use control::State;
@@ -62,7 +60,7 @@ pub(crate) async fn account(client: &Client, state: &State) -> Result<Account, O
     let (Some(authority), Some(known)) = (acme.authority(), acme.account()) else {
         return Err(OrderError::Spoilt("there is no account any more".into()));
     };
-    let session = client.session.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    let session = client.session.lock().clone();
     if let Some(session) = session
         && session.authority == *authority
         && session.account.key_thumbprint() == known.thumbprint
@@ -75,7 +73,7 @@ pub(crate) async fn account(client: &Client, state: &State) -> Result<Account, O
     let http = Box::new(Http::trusting(authority.roots.as_deref())?);
     let account = Account::builder_with_http(http).from_credentials(credentials).await?;
     let session = Session { authority: authority.clone(), account: account.clone() };
-    *client.session.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
+    *client.session.lock() = Some(session);
     Ok(account)
 }
 

@@ -23,7 +23,7 @@ pub mod renewal;
 pub mod revocation;
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::State;
@@ -36,6 +36,7 @@ use futures_util::future::BoxFuture;
 use model::limits::SUBMIT;
 use model::limits::orders::ORDER_TIME;
 use model::{Certificate, Host, LogPosition, Sealed, SecretName};
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 pub use account::read_eab_key;

@@ -9,7 +9,7 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -17,6 +17,7 @@ use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
 use futures_util::task::AtomicWaker;
 use model::limits::{ADMIN_CONNECTIONS_MAX, ADMIN_SILENCE};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, Sleep, sleep};
@@ -76,7 +77,7 @@ struct Inside(Mutex<Vec<Arc<Seat>>>);
 impl Inside {
     /// Returns a place, if one is free or an idle connection can be closed.
     fn seat(&self) -> Option<Arc<Seat>> {
-        let mut seats = lock(&self.0);
+        let mut seats = self.0.lock();
         if seats.len() >= ADMIN_CONNECTIONS_MAX {
             let idle = |(at, seat): (usize, &Arc<Seat>)| Some((seat.idle_since()?, at));
             let (_, longest) = seats.iter().enumerate().filter_map(idle).min()?;
@@ -133,14 +134,14 @@ impl Seat {
     }
 
     fn idle_since(&self) -> Option<Instant> {
-        match *lock(&self.doing) {
+        match *self.doing.lock() {
             Doing::Nothing(since) => Some(since),
             Doing::Receiving | Doing::Answering | Doing::Over => None,
         }
     }
 
     fn end(&self) {
-        *lock(&self.doing) = Doing::Over;
+        *self.doing.lock() = Doing::Over;
         self.reader.wake();
     }
 }
@@ -170,7 +171,7 @@ impl Guest {
         loop {
             ready!(self.silence.as_mut().poll(context));
             let now = Instant::now();
-            let deadline = match *lock(&self.seat.doing) {
+            let deadline = match *self.seat.doing.lock() {
                 Doing::Answering => now + ADMIN_SILENCE,
                 Doing::Nothing(since) => since + ADMIN_SILENCE,
                 Doing::Receiving | Doing::Over => now,
@@ -194,7 +195,7 @@ impl Guest {
 
 impl Drop for Guest {
     fn drop(&mut self) {
-        lock(&self.inside.0).retain(|seat| !Arc::ptr_eq(seat, &self.seat));
+        self.inside.0.lock().retain(|seat| !Arc::ptr_eq(seat, &self.seat));
     }
 }
 
@@ -241,7 +242,7 @@ pub(crate) struct Answering(Arc<Seat>);
 
 impl Answering {
     pub(crate) fn on(Caller(seat, _): &Caller) -> Answering {
-        *lock(&seat.doing) = Doing::Answering;
+        *seat.doing.lock() = Doing::Answering;
         Answering(Arc::clone(seat))
     }
 }
@@ -251,25 +252,21 @@ pub(crate) struct Receiving(Arc<Seat>);
 
 impl Receiving {
     pub(crate) fn on(Caller(seat, _): &Caller) -> Receiving {
-        *lock(&seat.doing) = Doing::Receiving;
+        *seat.doing.lock() = Doing::Receiving;
         Receiving(Arc::clone(seat))
     }
 }
 
 impl Drop for Receiving {
     fn drop(&mut self) {
-        *lock(&self.0.doing) = Doing::Answering;
+        *self.0.doing.lock() = Doing::Answering;
     }
 }
 
 impl Drop for Answering {
     fn drop(&mut self) {
-        *lock(&self.0.doing) = Doing::Nothing(Instant::now());
+        *self.0.doing.lock() = Doing::Nothing(Instant::now());
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl AsyncRead for Guest {
@@ -279,7 +276,7 @@ impl AsyncRead for Guest {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         self.seat.reader.register(context.waker());
-        if *lock(&self.seat.doing) == Doing::Over {
+        if *self.seat.doing.lock() == Doing::Over {
             return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
         }
         match self.poll_line(context, |stream, context| stream.poll_read(context, buffer)) {
@@ -359,7 +356,7 @@ mod tests {
         assert_eq!(ended.kind(), io::ErrorKind::TimedOut);
         assert!(began.elapsed() >= ADMIN_SILENCE);
         drop(guest);
-        assert!(lock(&entrance.inside.0).is_empty());
+        assert!(entrance.inside.0.lock().is_empty());
     }
 
     #[tokio::test(start_paused = true)]

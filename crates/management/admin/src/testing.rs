@@ -7,7 +7,7 @@ mod mesh;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,6 +23,7 @@ use model::{
     Certificate, CertificateOrigin, Host, Invalidation, Level, LogPosition, Moment, NodeName,
     Origin, Path, Sealed, Secret, SecretName, Url,
 };
+use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
@@ -135,7 +136,7 @@ impl FakeBackend {
 
     /// Applies a command, and returns its position.
     pub(crate) fn say(&self, command: Command) -> LogPosition {
-        let id = CommandId(0xdead + self.state.lock().unwrap().applied().packed() as u128);
+        let id = CommandId(0xdead + self.state.lock().applied().packed() as u128);
         self.apply(id, command).unwrap()
     }
 
@@ -146,11 +147,11 @@ impl FakeBackend {
 
     /// The last command received.
     pub(crate) fn last(&self) -> Taken {
-        self.taken.lock().unwrap().last().cloned().expect("a command was taken")
+        self.taken.lock().last().cloned().expect("a command was taken")
     }
 
     pub(crate) fn is_untouched(&self) -> bool {
-        self.taken.lock().unwrap().is_empty()
+        self.taken.lock().is_empty()
     }
 
     fn apply(&self, id: CommandId, command: Command) -> Result<LogPosition, SubmitError> {
@@ -158,7 +159,7 @@ impl FakeBackend {
     }
 
     fn append(&self, envelope: Envelope) -> Result<LogPosition, SubmitError> {
-        let mut state = self.state.lock().unwrap();
+        let mut state = self.state.lock();
         let next = LogPosition::new(0, state.applied().index() + 1);
         let entry = (envelope, Fingerprint::default());
         let outcome = state.apply(next, &[entry]).pop().expect("one command has one outcome");
@@ -176,16 +177,16 @@ impl manage::Log for FakeBackend {
         patience: Duration,
     ) -> BoxFuture<'_, Result<Receipt, SubmitError>> {
         let taken = Taken { id, command: command.clone(), level, patience };
-        let drawn = CommandId(0xfeed + self.taken.lock().unwrap().len() as u128);
-        self.taken.lock().unwrap().push(taken);
-        if let Some(error) = self.fails_with.lock().unwrap().clone() {
+        let drawn = CommandId(0xfeed + self.taken.lock().len() as u128);
+        self.taken.lock().push(taken);
+        if let Some(error) = self.fails_with.lock().clone() {
             return async { Err(error) }.boxed();
         }
-        if *self.hangs.lock().unwrap() {
+        if *self.hangs.lock() {
             return futures_util::future::pending().boxed();
         }
         let id = id.unwrap_or(drawn);
-        let level = level.min(*self.reaches.lock().unwrap());
+        let level = level.min(*self.reaches.lock());
         let position = self.append(Envelope { id, actor: Some(caller.actor), command });
         let receipt =
             position.map(|position| Receipt { id, progressed: progressed(position, level) });
@@ -198,9 +199,9 @@ impl manage::Log for FakeBackend {
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'_, Option<Progressed>> {
-        self.asked.lock().unwrap().push((position, level, patience));
-        let reached = *self.reaches.lock().unwrap();
-        let answer = (!*self.is_alone.lock().unwrap()).then(|| progressed(position, reached));
+        self.asked.lock().push((position, level, patience));
+        let reached = *self.reaches.lock();
+        let answer = (!*self.is_alone.lock()).then(|| progressed(position, reached));
         async { answer }.boxed()
     }
 
@@ -209,11 +210,11 @@ impl manage::Log for FakeBackend {
     }
 
     fn state(&self) -> Arc<State> {
-        Arc::new(self.state.lock().unwrap().clone())
+        Arc::new(self.state.lock().clone())
     }
 
     fn leased_state(&self) -> Option<Arc<State>> {
-        (!*self.is_alone.lock().unwrap()).then(|| self.state())
+        (!*self.is_alone.lock()).then(|| self.state())
     }
 
     fn denials(&self) -> &Denials {
@@ -237,13 +238,13 @@ impl follow::Host for FakeBackend {
 
     /// The same until the next command, whose id may be drawn from it.
     fn dice(&self) -> u128 {
-        4 + ((self.taken.lock().unwrap().len() as u128) << 96)
+        4 + ((self.taken.lock().len() as u128) << 96)
     }
 }
 
 impl follow::Members for FakeBackend {
     fn peers(&self) -> Vec<Peer> {
-        self.state.lock().unwrap().roster().map(mesh::peer).collect()
+        self.state.lock().roster().map(mesh::peer).collect()
     }
 }
 
@@ -275,7 +276,7 @@ impl Nodes for FakeBackend {
     fn call(&self, _: &NodeName, request: Request) -> BoxFuture<'_, Result<Bytes, QueryError>> {
         let (body, max) = (&request.body, request.body.len());
         let search = |purge, purpose| {
-            self.searched.lock().unwrap().push((purge, purpose));
+            self.searched.lock().push((purge, purpose));
             Ok(codec::encode(&Found { copies: 3, bytes: 4096, whole: true }))
         };
         let response = match request.name {
@@ -353,7 +354,7 @@ impl manage::Process for FakeBackend {
     }
 
     fn readiness(&self) -> Readiness {
-        self.readiness.lock().unwrap().clone()
+        self.readiness.lock().clone()
     }
 
     fn metrics(&self) -> String {

@@ -17,7 +17,7 @@ mod xml;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -26,6 +26,7 @@ use model::dns::{DnsRecord, NameServerReport, RecordType};
 use model::dns_provider::{DnsProvider, ProviderKind};
 use model::limits::routing::DNS_RECORDS_MAX;
 use model::origin::SecretValue;
+use parking_lot::MutexGuard;
 use ports::Origins;
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::Instant;
@@ -105,7 +106,7 @@ pub struct Client {
     /// Replace those of each zone, unless there are none.
     name_servers: Vec<NameServer>,
     /// Each with the time until which its name servers count as current.
-    zones: std::sync::Mutex<HashMap<Host, (Arc<Zone>, Instant)>>,
+    zones: parking_lot::Mutex<HashMap<Host, (Arc<Zone>, Instant)>>,
     calls: Semaphore,
     /// A domain and its wildcard have their challenges under one name.
     challenges: Mutex<()>,
@@ -131,7 +132,7 @@ impl Client {
         Ok(Client {
             provider,
             name_servers: settings.name_servers.iter().map(|it| NameServer::new(it)).collect(),
-            zones: std::sync::Mutex::default(),
+            zones: parking_lot::Mutex::default(),
             calls: Semaphore::new(CALLS_MAX),
             challenges: Mutex::default(),
         })
@@ -246,7 +247,7 @@ impl Client {
     }
 
     fn zones(&self) -> MutexGuard<'_, HashMap<Host, (Arc<Zone>, Instant)>> {
-        self.zones.lock().unwrap_or_else(PoisonError::into_inner)
+        self.zones.lock()
     }
 
     /// Of any age, so that no write waits for it.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::{Command, CommandId, State};
@@ -13,6 +13,7 @@ use model::evidence::Evidence;
 use model::purging::Digest;
 use model::token::SigningSecret;
 use model::{Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName};
+use parking_lot::{Mutex, MutexGuard};
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
 use wire::gossip::Facts;
@@ -57,7 +58,7 @@ pub struct Observed {
 
 impl Ports {
     pub(crate) fn observed(&self) -> MutexGuard<'_, Observed> {
-        self.observed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.observed.lock()
     }
 }
 

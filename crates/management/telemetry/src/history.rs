@@ -15,10 +15,11 @@ mod tests;
 use std::collections::{BTreeMap, HashMap};
 use std::mem;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::DistributionName;
+use parking_lot::Mutex;
 use ports::Countries;
 use wire::history::{
     BySource, DAY, Dimension, FindRequests, RequestRecord, Row, Selection, Totals,
@@ -86,20 +87,20 @@ impl History {
 
     /// Merges the `sums` of one round.
     pub fn add(&self, sums: &Sums) {
-        lock(&self.pending).add(sums, &*self.countries);
+        self.pending.lock().add(sums, &*self.countries);
     }
 
     /// Counts `requests` to the origins of `site`, and `bytes` from them.
     pub fn add_origin_traffic(&self, site: &DistributionName, requests: u64, bytes: u64) {
-        let mut origins = lock(&self.origins);
+        let mut origins = self.origins.lock();
         let sums = origins.entry(site.clone()).or_default();
         *sums = [sums[0] + requests, sums[1] + bytes];
     }
 
     /// Dates what workers have counted.
     pub(crate) fn end_second(&self, now: Duration) {
-        let origins = mem::take(&mut *lock(&self.origins));
-        let mut pending = lock(&self.pending);
+        let origins = mem::take(&mut *self.origins.lock());
+        let mut pending = self.pending.lock();
         for (site, [origin_requests, origin_bytes]) in origins {
             pending.count(
                 Some(&site),
@@ -120,7 +121,7 @@ impl History {
         let result =
             self.write_traffic().and(self.write_requests()).and(old_traffic).and(old_requests);
         let problem = result.err().map(|error| error.to_string());
-        let before = mem::replace(&mut *lock(&self.problem), problem.clone());
+        let before = mem::replace(&mut *self.problem.lock(), problem.clone());
         if let (None, Some(problem)) = (before, problem) {
             tracing::warn!("the traffic history is incomplete: {problem}");
         }
@@ -128,13 +129,13 @@ impl History {
 
     /// Why it is incomplete, as of the last flush.
     pub fn problem(&self) -> Option<String> {
-        lock(&self.problem).clone()
+        self.problem.lock().clone()
     }
 
     /// The totals since the start, for metrics.
     pub fn by_site(&self) -> BTreeMap<String, Totals> {
-        let pending = lock(&self.pending);
-        let mut written = lock(&self.by_site);
+        let pending = self.pending.lock();
+        let mut written = self.by_site.lock();
         // A site that has had a series of its own must keep it.
         add_by_site(&mut written, &pending.minutes, |_| Totals::default());
         let mut all = written.clone();
@@ -165,7 +166,7 @@ impl History {
         let unrecorded = self.read_traffic(|db| rows::unrecorded(db, &query.selection));
         // The next flush reports the error.
         let _ = self.write_requests();
-        let found = lock(&self.requests).transact(|db| request_log::find(db, query))?;
+        let found = self.requests.lock().transact(|db| request_log::find(db, query))?;
         Ok((found, unrecorded.unwrap_or_default()))
     }
 
@@ -176,7 +177,7 @@ impl History {
 
     /// Keeps the rows of other nodes.
     pub fn import(&self, more: &[Row]) -> Result<(), HistoryError> {
-        lock(&self.traffic).0.grow(
+        self.traffic.lock().0.grow(
             |db| rows::import(db, more),
             |db| rows::evicted(db, self.keeps_days),
             rows::delete,
@@ -184,7 +185,7 @@ impl History {
     }
 
     fn expire_traffic(&self, now: i64) -> Result<(), HistoryError> {
-        let (traffic, _) = &mut *lock(&self.traffic);
+        let (traffic, _) = &mut *self.traffic.lock();
         let yesterday = now - now % i64::from(DAY) - i64::from(DAY);
         traffic.in_batches(|db| rows::expired(db, now), rows::delete)?;
         traffic.in_batches(|db| rows::unfinished(db, yesterday), rows::finish)?;
@@ -198,8 +199,8 @@ impl History {
         retention: &[(DistributionName, u32)],
     ) -> Result<(), HistoryError> {
         let expired = |db: &_| request_log::expired(db, now, retention);
-        while lock(&self.requests).in_batches(expired, request_log::delete)? > 0 {}
-        lock(&self.requests).check()
+        while self.requests.lock().in_batches(expired, request_log::delete)? > 0 {}
+        self.requests.lock().check()
     }
 
     fn read_traffic<T>(
@@ -208,14 +209,14 @@ impl History {
     ) -> Result<T, HistoryError> {
         // What is stored can be read from a full disk too, and the next flush reports the error.
         let _ = self.write_traffic();
-        lock(&self.traffic).0.transact(read)
+        self.traffic.lock().0.transact(read)
     }
 
     /// Totals that cannot be written are tried again; rankings are dropped.
     fn write_traffic(&self) -> Result<(), HistoryError> {
-        let (traffic, unwritten) = &mut *lock(&self.traffic);
-        let mut pending = lock(&self.pending);
-        add_by_site(&mut lock(&self.by_site), &pending.minutes, |totals| totals);
+        let (traffic, unwritten) = &mut *self.traffic.lock();
+        let mut pending = self.pending.lock();
+        add_by_site(&mut self.by_site.lock(), &pending.minutes, |totals| totals);
         let Pending { minutes, days, records, .. } = mem::take(&mut *pending);
         pending.records = records;
         drop(pending);
@@ -233,8 +234,8 @@ impl History {
 
     /// Requests that cannot be written are dropped. A large deletion delays this, but no totals.
     fn write_requests(&self) -> Result<(), HistoryError> {
-        let mut requests = lock(&self.requests);
-        let records = mem::take(&mut lock(&self.pending).records);
+        let mut requests = self.requests.lock();
+        let records = mem::take(&mut self.pending.lock().records);
         requests.grow(
             |db| request_log::add(db, &records),
             request_log::evicted,
@@ -256,8 +257,4 @@ fn add_by_site(
             .or_default()
             .add(value(*totals));
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -2,15 +2,16 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use model::Moment;
 use model::evidence::Room;
+use parking_lot::Mutex;
 use ports::Account;
 use ports::account::Source;
 
@@ -119,7 +120,7 @@ impl Keeper {
     /// Writes down what there is, and ends.
     pub fn close(&self) {
         self.shared.is_over.store(true, Relaxed);
-        let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let thread = self.thread.lock().take();
         if let Some(thread) = thread {
             thread.thread().unpark();
             drop(thread.join());

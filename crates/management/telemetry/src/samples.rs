@@ -10,14 +10,15 @@ mod popular;
 mod repeats;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::evidence::{self, Area, Counts, Evidence, KeyPart, Outcome, Room, Sample};
 use model::sort::CollectTree;
 use model::{CacheKey, Distribution, DistributionName, Moment, Path};
+use parking_lot::{Mutex, MutexGuard};
 use ports::Account;
 use ports::account::{Clue, Target};
 use xxhash_rust::xxh3::xxh3_64;
@@ -205,7 +206,7 @@ impl Samples {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inside> {
-        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inside.lock()
     }
 }
 

@@ -1,12 +1,13 @@
 //! The shards in which threads count and log the requests that they have answered, so that none of
 //! them waits for another.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::{DistributionName, Logging, Moment, RealTimeLogConfig};
+use parking_lot::{Mutex, MutexGuard};
 use ports::Account;
 
 use crate::line::{Line, Stamp};
@@ -98,7 +99,7 @@ impl Shards {
 
 impl Padded {
     fn lock(&self) -> MutexGuard<'_, Shard> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -11,11 +11,11 @@ pub(crate) mod watches;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::DistributionName;
 use model::traffic::{Counts, Rank, Refusals, RuleCounts};
+use parking_lot::{Mutex, MutexGuard};
 use ports::account::Source;
 use ports::{Account, Trace};
 use wire::site_errors::{SITES_MAX, SiteErrors};
@@ -172,7 +172,7 @@ impl Traffic {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inside> {
-        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inside.lock()
     }
 }
 

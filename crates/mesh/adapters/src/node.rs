@@ -1,7 +1,7 @@
 //! The parts of a node that keep it in its mesh.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use consensus::Group;
 use consensus::autopilot::Service;
@@ -9,6 +9,7 @@ use control::State;
 use follow::Follow;
 use membership::{Gossip, Neighbours};
 use model::{LogPosition, NodeName};
+use parking_lot::Mutex;
 
 /// The parts of a node that its upkeep needs.
 #[derive(Clone)]
@@ -33,18 +34,14 @@ impl Retirements {
     pub(crate) fn service_of(&self, state: &State, name: &NodeName) -> Service {
         match state.draining_since(name) {
             None => Service::Active,
-            Some(since) if self.lock().get(name) == Some(&since) => Service::Retiring,
+            Some(since) if self.0.lock().get(name) == Some(&since) => Service::Retiring,
             Some(_) => Service::Drained,
         }
     }
 
     pub(crate) fn note(&self, state: &State, name: &NodeName) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|name, since| state.draining_since(name) == Some(*since));
         all.extend(state.draining_since(name).map(|since| (name.clone(), since)));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeName, LogPosition>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

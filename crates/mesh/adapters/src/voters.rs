@@ -1,11 +1,12 @@
 //! Voters: the leader decides which nodes vote, by where they are and which of them are alive.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use consensus::autopilot::{self, Candidate, Rules};
 use follow::{Members, Peer};
 use model::{Instance, Moment};
+use parking_lot::Mutex;
 
 use crate::Node;
 
@@ -30,7 +31,7 @@ impl autopilot::Roster for Roster {
         let now = follow.host.now();
         let state = follow.replica.state();
         let peers = follow::without_halted(self.node.neighbours.peers(), &state);
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen.lock();
         seen.retain(|instance, _| peers.iter().any(|peer| peer.instance == *instance));
         let heard = gossip.heard();
         let own_has_lan_timings = gossip.said().has_lan_timings;

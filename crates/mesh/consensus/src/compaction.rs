@@ -5,11 +5,12 @@
 //! that are slightly behind.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::LogIdOptionExt;
 use openraft::async_runtime::WatchReceiver;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::machine::Raft;
 
@@ -65,7 +66,7 @@ impl Sizes {
     }
 
     fn spans(&self) -> MutexGuard<'_, BTreeMap<u64, (u64, u64)>> {
-        self.spans.lock().unwrap_or_else(PoisonError::into_inner)
+        self.spans.lock()
     }
 }
 

@@ -15,8 +15,8 @@ mod supervise;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -26,6 +26,7 @@ use model::limits::COMMAND_BYTES_MAX;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, InitializeError, LinearizableReadError, RaftError};
 use openraft::{LogIdOptionExt, ReadPolicy};
+use parking_lot::{Mutex, RwLock};
 use session::Session;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
@@ -250,7 +251,7 @@ impl Group {
     }
 
     fn session(&self) -> Arc<Session> {
-        self.inner.session.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.inner.session.read().clone()
     }
 
     fn raft(&self) -> Raft {

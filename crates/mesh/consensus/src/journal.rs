@@ -6,9 +6,10 @@
 //! then requests again.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::Disk;
@@ -122,7 +123,7 @@ impl Journal {
     }
 
     fn slot(&self) -> MutexGuard<'_, Option<Arc<Inner>>> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.lock()
     }
 
     async fn blocking<T: Send + 'static>(
@@ -191,7 +192,7 @@ impl Inner {
     }
 
     fn ends(&self) -> MutexGuard<'_, Ends> {
-        self.ends.lock().unwrap_or_else(PoisonError::into_inner)
+        self.ends.lock()
     }
 
     fn met(&self, error: io::Error) -> ConsensusError {

@@ -10,11 +10,12 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
 
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
+use parking_lot::RwLock;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wire::codec;
@@ -117,7 +118,7 @@ impl LogStore {
     /// Entries of `from..end`: at least one if there is any, and at most `bytes` in total
     /// otherwise.
     fn read(&self, from: u64, end: u64, bytes: usize) -> io::Result<Vec<Entry>> {
-        let _reading = self.entries_lock.read().unwrap_or_else(PoisonError::into_inner);
+        let _reading = self.entries_lock.read();
         let (mut entries, mut total) = (Vec::new(), 0);
         for record in records::scan(&self.disk.entries, from) {
             let (index, record) = record?;
@@ -175,7 +176,7 @@ impl LogStore {
 
     /// Runs `change` while nobody reads entries.
     fn change(&self, change: impl FnOnce(&Tree) -> io::Result<()>) -> io::Result<()> {
-        let _writing = self.entries_lock.write().unwrap_or_else(PoisonError::into_inner);
+        let _writing = self.entries_lock.write();
         change(&self.disk.entries)
     }
 }

@@ -10,13 +10,14 @@
 //! disk, and a snapshot only once it is saved.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::disk::Disk;
@@ -263,7 +264,7 @@ impl Shelf {
     async fn load(self: Arc<Self>) -> io::Result<Option<Saved>> {
         let medium = self.medium.clone();
         let load = move || {
-            let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut newest = self.newest.lock();
             let saved = self.file.read::<Saved>()?;
             *newest = saved.as_ref().and_then(|saved| saved.meta.last_log_id);
             Ok(saved)
@@ -276,7 +277,7 @@ impl Shelf {
     }
 
     fn save(&self, saved: &Saved) -> io::Result<()> {
-        let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut newest = self.newest.lock();
         if saved.meta.last_log_id < *newest {
             return Ok(());
         }

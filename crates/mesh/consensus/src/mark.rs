@@ -11,8 +11,8 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use wire::codec;
 use xxhash_rust::xxh3::xxh3_64;
@@ -112,11 +112,11 @@ impl Mark {
 
     fn file(&self) -> Option<MutexGuard<'_, File>> {
         let file = self.file.as_ref()?;
-        Some(file.lock().unwrap_or_else(PoisonError::into_inner))
+        Some(file.lock())
     }
 
     fn written(&self) -> MutexGuard<'_, Height> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+        self.written.lock()
     }
 }
 

@@ -6,12 +6,13 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::Instance;
+use parking_lot::{Mutex, RwLock};
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 use wire::codec;
@@ -32,14 +33,14 @@ pub(crate) struct Tape {
 impl Tape {
     /// The commands on it, without blanks.
     pub(crate) fn commands(&self) -> Vec<Bytes> {
-        let lines = self.lines.lock().unwrap();
+        let lines = self.lines.lock();
         lines.iter().map(|(_, line)| line.clone()).filter(|line| !line.is_empty()).collect()
     }
 }
 
 impl Machine for Tape {
     fn apply(&self, entries: Vec<(u64, Bytes)>) -> Vec<Bytes> {
-        let mut lines = self.lines.lock().unwrap();
+        let mut lines = self.lines.lock();
         let mut outcomes = Vec::new();
         for (index, command) in entries {
             if lines.last().is_none_or(|(last, _)| *last < index) {
@@ -51,17 +52,17 @@ impl Machine for Tape {
     }
 
     fn snapshot(&self) -> (u64, Bytes) {
-        let lines = self.lines.lock().unwrap();
+        let lines = self.lines.lock();
         (lines.last().map_or(0, |(index, _)| *index), codec::encode(&*lines))
     }
 
     fn decode(&self, snapshot: &[u8]) -> Result<Install<'_>, String> {
         let lines = codec::decode(snapshot, usize::MAX).map_err(|error| error.to_string())?;
-        Ok(Box::new(|| *self.lines.lock().unwrap() = lines))
+        Ok(Box::new(|| *self.lines.lock() = lines))
     }
 
     fn applied(&self) -> u64 {
-        self.lines.lock().unwrap().last().map_or(0, |(index, _)| *index)
+        self.lines.lock().last().map_or(0, |(index, _)| *index)
     }
 }
 
@@ -108,13 +109,13 @@ impl Links {
         let options = options(&home, me, Timings::wan());
         let group = Group::open_in_memory(disk, options, tape.clone(), self.end(number));
         let group = group.await.unwrap();
-        self.inner.groups.write().unwrap().push((me, group.clone()));
+        self.inner.groups.write().push((me, group.clone()));
         Node { me, home, tape, group }
     }
 
     /// Ends [`Links::cut`].
     pub(crate) fn heal(&self, node: Instance) {
-        self.inner.cut.write().unwrap().remove(&node);
+        self.inner.cut.write().remove(&node);
     }
 
     /// Opens a node with a new directory.
@@ -127,8 +128,8 @@ impl Links {
         let (me, tape) = (Instance(number), Arc::new(Tape::default()));
         let options = options(&home, me, timings);
         let group = Group::open(options, tape.clone(), self.end(number)).await.unwrap();
-        self.inner.groups.write().unwrap().push((me, group.clone()));
-        self.inner.cut.write().unwrap().remove(&me);
+        self.inner.groups.write().push((me, group.clone()));
+        self.inner.cut.write().remove(&me);
         Node { me, home, tape, group }
     }
 
@@ -139,19 +140,19 @@ impl Links {
 
     /// Cuts every link of `node`.
     pub(crate) fn cut(&self, node: Instance) {
-        self.inner.cut.write().unwrap().insert(node);
+        self.inner.cut.write().insert(node);
     }
 
     /// Stops a node and returns its directory, free to be opened again.
     pub(crate) async fn stop(&self, node: Node) -> Arc<TempDir> {
-        self.inner.groups.write().unwrap().retain(|(instance, _)| *instance != node.me);
+        self.inner.groups.write().retain(|(instance, _)| *instance != node.me);
         node.group.shutdown().await;
         node.home
     }
 
     /// How many messages `node` has sent.
     pub(crate) fn sent_by(&self, node: Instance) -> usize {
-        self.inner.sent.lock().unwrap().iter().filter(|sender| **sender == node).count()
+        self.inner.sent.lock().iter().filter(|sender| **sender == node).count()
     }
 }
 
@@ -163,9 +164,9 @@ impl Network for End {
         deadline: Duration,
     ) -> BoxFuture<'static, Result<Bytes, Unreachable>> {
         let (me, ends) = (self.me, self.links.inner.clone());
-        ends.sent.lock().unwrap().push(me);
-        let cut = ends.cut.read().unwrap();
-        let group = ends.groups.read().unwrap().iter().find(|(one, _)| *one == to).cloned();
+        ends.sent.lock().push(me);
+        let cut = ends.cut.read();
+        let group = ends.groups.read().iter().find(|(one, _)| *one == to).cloned();
         let group = group.filter(|_| !cut.contains(&me) && !cut.contains(&to));
         drop(cut);
         Box::pin(async move {

@@ -5,10 +5,11 @@
 //! and then tells it to give up its id. What an earlier leader was told is not known.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use model::Instance;
 use openraft::raft::AppendEntriesRequest;
+use parking_lot::Mutex;
 
 use crate::raft::{TypeConfig, Vote};
 use crate::rpc::Appended;
@@ -34,7 +35,7 @@ pub(crate) struct Sent {
 impl Confirmed {
     /// Called before `append` is sent.
     pub(crate) fn send(&self, to: Instance, append: &AppendEntriesRequest<TypeConfig>) -> Sent {
-        let (vote, indexes) = &mut *self.lock();
+        let (vote, indexes) = &mut *self.0.lock();
         if *vote != Some(append.vote) {
             (*vote, *indexes) = (Some(append.vote), BTreeMap::new());
         }
@@ -52,16 +53,12 @@ impl Confirmed {
             Appended::Conflict => return sent.follows_confirmed,
             Appended::HigherVote(_) => None,
         };
-        let (vote, indexes) = &mut *self.lock();
+        let (vote, indexes) = &mut *self.0.lock();
         if let Some(index) = confirmed.filter(|_| *vote == Some(sent.vote)) {
             let known = indexes.entry(sent.to).or_default();
             *known = index.max(*known);
         }
         false
-    }
-
-    fn lock(&self) -> MutexGuard<'_, InTerm> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -2,11 +2,12 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::Network;
 use model::limits::routing::{DNS_CONNECTIONS_EACH_MAX, DNS_CONNECTIONS_MAX};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -68,7 +69,7 @@ impl Guests {
     /// Counts a connection, unless its network has too many.
     fn enter(&self, from: IpAddr) -> Option<Guest> {
         let network = Network::of(from);
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let count = all.entry(network).or_default();
         if *count >= DNS_CONNECTIONS_EACH_MAX && !from.is_loopback() {
             return None;
@@ -80,7 +81,7 @@ impl Guests {
 
 impl Drop for Guest {
     fn drop(&mut self) {
-        let mut all = self.guests.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.guests.0.lock();
         if let Some(count) = all.get_mut(&self.network) {
             *count -= 1;
             if *count == 0 {

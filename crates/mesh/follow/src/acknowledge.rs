@@ -140,9 +140,10 @@ pub(crate) async fn until_left(node: &Follow, parent: NodeName, mut outgoing: Ou
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Mutex};
+    use std::sync::Arc;
 
     use futures_util::{FutureExt, sink};
+    use parking_lot::Mutex;
 
     use super::*;
     use crate::tests::quiet;
@@ -151,7 +152,7 @@ mod tests {
     fn the_word_that_sets_a_parent_free_is_not_lost_with_its_stream() {
         let (node, said) = (quiet(), Arc::new(Mutex::new(Vec::new())));
         let outgoing = sink::unfold(said.clone(), |said, frame: Bytes| async move {
-            said.lock().unwrap().push(frame);
+            said.lock().push(frame);
             Ok::<_, Disconnected>(said)
         });
         let parent = "parent".parse().unwrap();
@@ -159,6 +160,6 @@ mod tests {
         for _ in 0..3 {
             assert!((&mut leaving).now_or_never().is_none(), "the stream is held");
         }
-        assert_eq!(said.lock().unwrap().as_slice(), [Up::Release(0).encode()]);
+        assert_eq!(said.lock().as_slice(), [Up::Release(0).encode()]);
     }
 }

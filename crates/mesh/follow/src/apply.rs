@@ -9,7 +9,7 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
@@ -17,6 +17,7 @@ use control::{Outcome, Refusal, State};
 use model::LogPosition;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::position::Watermark;
+use parking_lot::Mutex;
 use wire::codec::{self, Malformed};
 
 use crate::decoded::Decoded;
@@ -176,10 +177,6 @@ impl Replica {
         self.changed.until(|| (self.applied() >= position).then_some(())).await;
     }
 
-    fn lock(&self) -> MutexGuard<'_, Tail> {
-        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Applies consecutive entries, the first of them at `first`, and skips those already applied.
     /// An empty entry holds no command. Returns the encoded outcomes of each entry's commands.
     pub fn apply(&self, first: LogPosition, entries: &[Bytes]) -> Result<Vec<Bytes>, ApplyError> {
@@ -203,7 +200,7 @@ impl Replica {
     }
 
     pub(crate) fn apply_decoded(&self, decoded: Decoded<'_>) -> Result<Vec<Bytes>, ApplyError> {
-        let mut tail = self.lock();
+        let mut tail = self.tail.lock();
         self.check_next(decoded.first)?;
         let mut state = State::clone(&self.state.load());
         let applied = state.applied();
@@ -252,7 +249,7 @@ impl Replica {
 
     /// The second half.
     pub fn replace(&self, state: State) {
-        let mut tail = self.lock();
+        let mut tail = self.tail.lock();
         let is_newer = state.applied() > self.applied() && state.applied().epoch() >= self.epoch();
         if is_newer && !self.is_halted() {
             *tail = Tail { before: state.applied(), ..Tail::default() };
@@ -272,7 +269,7 @@ impl Replica {
         if position >= applied {
             return Needs::Nothing;
         }
-        self.lock().after(position).unwrap_or(Needs::Snapshot)
+        self.tail.lock().after(position).unwrap_or(Needs::Snapshot)
     }
 }
 

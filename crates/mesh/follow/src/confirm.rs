@@ -8,11 +8,11 @@
 //! This also decides readiness: a node is caught up once it has applied what its first parent had
 //! when it was first heard.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
 use model::{LogPosition, Moment};
+use parking_lot::{Mutex, MutexGuard};
 use wire::log::{Ask, Told};
 
 use crate::Follow;
@@ -51,11 +51,11 @@ pub struct Confirm {
 
 impl Confirm {
     fn lock(&self) -> MutexGuard<'_, Heard> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+        self.heard.lock()
     }
 
     fn rounds(&self) -> MutexGuard<'_, Rounds> {
-        self.rounds.lock().unwrap_or_else(PoisonError::into_inner)
+        self.rounds.lock()
     }
 
     /// Notes that a parent has applied the log up to `head`.

@@ -3,9 +3,9 @@
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 
 use model::limits::management::{DENIALS_MAX, DENIALS_PER_MINUTE_MAX};
+use parking_lot::Mutex;
 
 /// Characters of a text that the caller has chosen.
 const TEXT_CHARS_MAX: usize = 300;
@@ -43,7 +43,7 @@ struct Recent {
 impl Denials {
     /// Records an attempt, or only counts it if there were too many in its minute.
     pub fn record(&self, mut denied: Denied) {
-        let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recent = self.0.lock();
         if recent.minute != denied.time / 60 {
             (recent.minute, recent.in_minute) = (denied.time / 60, [0; 2]);
         }
@@ -65,7 +65,7 @@ impl Denials {
 
     /// Those after the first `seen`, oldest first, and how many were ever recorded.
     pub fn after(&self, seen: u64) -> (Vec<Denied>, u64) {
-        let recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let recent = self.0.lock();
         let new = usize::try_from(recent.recorded.saturating_sub(seen)).unwrap_or(usize::MAX);
         let skipped = recent.denials.len().saturating_sub(new);
         (recent.denials.iter().skip(skipped).cloned().collect(), recent.recorded)
@@ -73,7 +73,7 @@ impl Denials {
 
     /// How many were only counted.
     pub fn dropped(&self) -> u64 {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).dropped
+        self.0.lock().dropped
     }
 }
 

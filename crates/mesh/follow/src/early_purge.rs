@@ -7,7 +7,7 @@
 //! acknowledgements ignore early purges.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
@@ -17,6 +17,7 @@ use futures_util::future::{Either, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::NodeName;
+use parking_lot::{Mutex, MutexGuard};
 use wire::log::{Ask, Entry};
 
 use crate::encoding::decode_envelope;
@@ -68,7 +69,7 @@ pub(crate) struct EarlyPurges {
 
 impl EarlyPurges {
     fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 
     /// The early purges that this node has heard of.

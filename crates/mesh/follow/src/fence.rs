@@ -7,7 +7,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use control::lease::{Untaken, wait_for};
@@ -15,6 +14,7 @@ use control::{Holder, Holders, Known, Lease, Office, State, Timeline, Times, Tok
 use model::limits::UNHEARD_MAX;
 use model::position::Watermark;
 use model::{LogPosition, Moment, NodeName};
+use parking_lot::Mutex;
 use wire::log::Grant;
 
 use crate::ports::Role;
@@ -91,10 +91,6 @@ impl Default for Fence {
 }
 
 impl Fence {
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Until when copies may be served, or `None` without a lease. Costs one atomic load.
     pub(crate) fn valid_until(&self) -> Option<Moment> {
         match self.valid_until.load(Ordering::Acquire) {
@@ -105,12 +101,12 @@ impl Fence {
 
     /// The age of this node's token.
     pub(crate) fn token_age(&self, now: Moment) -> Option<Duration> {
-        self.lock().lease.age_at(now)
+        self.inner.lock().lease.age_at(now)
     }
 
     /// Enters `epoch`, which a forced recovery began: leases from earlier epochs are void (R17).
     pub(crate) fn enter(&self, epoch: u16) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if inner.epoch < epoch {
             inner.epoch = epoch;
             self.let_go(&mut inner);
@@ -127,7 +123,7 @@ impl Fence {
 
     /// Notes the position that has been applied by now.
     pub(crate) fn note_applied(&self, state: &State, now: Moment) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.history.note(state.applied(), now);
         inner.committed.note(state.applied(), now);
         let doubted_at = state.processes().doubted_at();
@@ -138,12 +134,12 @@ impl Fence {
 
     /// A position that was certainly applied at `moment` (R13).
     pub(crate) fn applied_at(&self, moment: Moment) -> LogPosition {
-        self.lock().history.reached_by(moment)
+        self.inner.lock().history.reached_by(moment)
     }
 
     /// Returns the number for a lease request that is sent at `now`.
     pub(crate) fn ask(&self, now: Moment) -> u64 {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.next += 1;
         let number = inner.next;
         inner.asked.insert(number, now);
@@ -155,13 +151,13 @@ impl Fence {
 
     /// The number of the last lease request.
     pub(crate) fn last_asked(&self) -> u64 {
-        self.lock().next
+        self.inner.lock().next
     }
 
     /// Takes the lease that `parent` granted, if it answers a request of ours and this node has
     /// applied what the parent had (R7).
     pub(crate) fn take(&self, parent: &NodeName, grant: Grant, applied: LogPosition) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let Some(asked_at) = inner.asked.remove(&grant.asked) else { return };
         if applied < grant.applied {
             return;
@@ -199,21 +195,21 @@ impl Fence {
     /// Renews the leader's own lease: a quorum confirmed `through` in a round that began at `began`
     /// (R6).
     pub(crate) fn mint(&self, term: u64, through: LogPosition, began: Moment, lease: Duration) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let token = Token { term, through, age: Duration::ZERO, lease };
         self.hold(&mut inner, token, began, through, None);
     }
 
     /// Gives up the lease for good: this process serves no more copies.
     pub(crate) fn give_up(&self) {
-        self.let_go(&mut self.lock());
+        self.let_go(&mut self.inner.lock());
     }
 
     /// Whether neither this node nor any below it depends on a lease from `parent`. For that, this
     /// node's lease must come from another parent, and it must have `acknowledged` what the new
     /// parent had applied by then, since that one may have acknowledged it to its own parents.
     pub(crate) fn has_left(&self, parent: &NodeName, acknowledged: LogPosition) -> bool {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         inner.source.as_ref() != Some(parent) && acknowledged >= inner.joined_at
     }
 
@@ -226,7 +222,7 @@ impl Fence {
         applied: LogPosition,
         now: Moment,
     ) -> Option<Grant> {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let Token { term, through, age, lease } = inner.lease.grant(now)?;
         let noted = inner.holders.grant(holder.clone(), asked, now, lease, applied);
         noted.then_some(Grant { asked, term, through, applied, age, lease })
@@ -234,20 +230,20 @@ impl Fence {
 
     /// Notes that `holder` acknowledges `through` for itself and all nodes below it.
     pub(crate) fn hear(&self, holder: &Holder, through: LogPosition) {
-        self.lock().holders.acknowledge(holder, through);
+        self.inner.lock().holders.acknowledge(holder, through);
         self.changed.notify();
     }
 
     /// Notes that `holder` no longer uses the leases that it asked for up to number `asked`.
     pub(crate) fn release(&self, holder: &Holder, asked: u64) {
-        self.lock().holders.release(holder, asked);
+        self.inner.lock().holders.release(holder, asked);
         self.changed.notify();
     }
 
     /// The position that this node may acknowledge, having settled `settled` itself. It never
     /// falls.
     pub(crate) fn acknowledged(&self, settled: LogPosition, now: Moment) -> LogPosition {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.holders.expire(now);
         self.acknowledged.raise(inner.holders.acknowledged(settled, now));
         drop(inner);
@@ -256,14 +252,14 @@ impl Fence {
 
     /// Whether no other node holds a lease granted here.
     pub(crate) fn feeds_nobody(&self, now: Moment) -> bool {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.holders.expire(now);
         inner.holders.next_end().is_none()
     }
 
     /// Notes whether this node leads, according to `role`, and since when. Returns whether it does.
     pub(crate) fn preside(&self, role: Role, now: Moment) -> bool {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let known = inner.office.map(|office| office.term);
         if !role.leads {
             inner.office = None;
@@ -283,7 +279,7 @@ impl Fence {
         times: Times,
         now: Moment,
     ) -> LogPosition {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.holders.expire(now);
         let Some(office) = inner.office else { return LogPosition::ZERO };
         let before = |time: Duration| {
@@ -313,7 +309,7 @@ impl Fence {
 
     /// When a position was committed and when it was fenced, if this node noted it.
     pub(crate) fn times(&self, position: LogPosition) -> (Option<Moment>, Option<Moment>) {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         (inner.committed.when(position), inner.fenced.when(position))
     }
 }

@@ -1,10 +1,10 @@
 //! Counts the flushes that this node applies, and keeps them until they are logged.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use control::{Flush, FlushReason};
 use model::limits::DISTRIBUTIONS_MAX;
+use parking_lot::Mutex;
 
 /// Flushes that wait to be logged: one of every distribution. Further ones are only counted.
 const UNLOGGED_MAX: usize = DISTRIBUTIONS_MAX;
@@ -22,16 +22,16 @@ struct Noted {
 impl Flushes {
     /// How many there were for a distribution's own limit, for the quota, and for the mesh's limit.
     pub fn counts(&self) -> [u64; 3] {
-        self.lock().counts
+        self.0.lock().counts
     }
 
     /// Takes the oldest one that was not logged yet.
     pub fn take(&self) -> Option<Flush> {
-        self.lock().unlogged.pop_front()
+        self.0.lock().unlogged.pop_front()
     }
 
     pub(crate) fn note(&self, flush: Flush) {
-        let mut noted = self.lock();
+        let mut noted = self.0.lock();
         let [distribution_limit, quota, mesh_limit] = &mut noted.counts;
         *match flush.reason {
             FlushReason::DistributionLimit => distribution_limit,
@@ -45,11 +45,7 @@ impl Flushes {
 
     /// Forgets all of them.
     pub(crate) fn clear(&self) {
-        *self.lock() = Noted::default();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Noted> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock() = Noted::default();
     }
 }
 

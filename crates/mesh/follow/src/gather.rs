@@ -10,12 +10,12 @@ mod backlog;
 mod commit;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use control::changes::Widening;
 use futures_util::future::{Either, select};
 use model::{Attributes, DistributionName, Guessed, Invalidation, LogPosition, Tags};
+use parking_lot::{RwLock, RwLockReadGuard};
 
 use crate::Follow;
 use crate::signal::Signal;
@@ -64,11 +64,11 @@ pub(crate) struct Gathered {
 
 impl Gathered {
     fn read(&self) -> RwLockReadGuard<'_, Backlog> {
-        self.backlog.read().unwrap_or_else(PoisonError::into_inner)
+        self.backlog.read()
     }
 
     fn update<T>(&self, change: impl FnOnce(&mut Backlog) -> T) -> T {
-        let mut backlog = self.backlog.write().unwrap_or_else(PoisonError::into_inner);
+        let mut backlog = self.backlog.write();
         let result = change(&mut backlog);
         self.has_pending.store(!backlog.is_empty(), Ordering::Release);
         result

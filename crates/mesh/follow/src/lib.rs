@@ -51,7 +51,7 @@ mod orders;
 mod tests;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::Guard;
@@ -59,6 +59,7 @@ use control::{Holder, Progress, PurgeQuota, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join};
 use model::{Instance, LogPosition, Moment, NodeName};
+use parking_lot::{Mutex, MutexGuard};
 use wire::log::News;
 
 pub use apply::{ApplyError, Barrier, Needs, Replica, read_outcome};
@@ -299,7 +300,7 @@ impl Follow {
 
     /// Adds a node that may be followed and sent commands before the roster is known.
     pub fn add_seed(&self, seed: NodeName) {
-        let mut seeds = self.seeds.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seeds = self.seeds.lock();
         if !seeds.contains(&seed) && seed != self.name {
             seeds.push(seed);
         }
@@ -313,12 +314,12 @@ impl Follow {
     }
 
     fn seeds(&self) -> Vec<NodeName> {
-        self.seeds.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.seeds.lock().clone()
     }
 
     /// What is known about all nodes below this one in the log tree, in the present mesh epoch.
     fn lock(&self) -> MutexGuard<'_, Progress> {
-        let mut below = self.below.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut below = self.below.lock();
         below.enter(self.replica.epoch());
         below
     }

@@ -4,7 +4,6 @@
 //! The claim is renewed meanwhile. If that fails until it expires, the work is dropped where it
 //! stands: then another edge may continue it. `control::acme` has the rules.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use control::acme::{Change, Claimant, Tenure, Watch};
@@ -16,6 +15,7 @@ use futures_util::future::{BoxFuture, poll_fn, select};
 use futures_util::stream::FuturesUnordered;
 use model::limits::orders::{ORDER_CLAIM, ORDERS_AT_ONCE};
 use model::{Host, Level, LogPosition};
+use parking_lot::Mutex;
 
 use crate::run_while::run_while;
 use crate::{Follow, SubmitError, submit};
@@ -87,7 +87,7 @@ async fn work(node: &Follow, client: &dyn AcmeClient, take: Take, me: &Claimant)
     let tenure = Mutex::new(Tenure::new(asked_at, ORDER_CLAIM));
     let mut pursuit = client.pursue(host.clone(), since);
     let pursuit = poll_fn(|context| {
-        let tenure = *tenure.lock().unwrap_or_else(PoisonError::into_inner);
+        let tenure = *tenure.lock();
         match tenure.left(node.host.now()).is_zero() {
             true => std::task::Poll::Ready(()),
             false => pursuit.poll_unpin(context),
@@ -100,7 +100,7 @@ async fn work(node: &Follow, client: &dyn AcmeClient, take: Take, me: &Claimant)
 /// Renews the claim that began at `since`. Returns when it is lost.
 async fn keep_claim(node: &Follow, host: &Host, since: LogPosition, tenure: &Mutex<Tenure>) {
     loop {
-        let held = *tenure.lock().unwrap_or_else(PoisonError::into_inner);
+        let held = *tenure.lock();
         let asked_at = node.host.now();
         let left = held.left(asked_at);
         if left.is_zero() {
@@ -114,7 +114,7 @@ async fn keep_claim(node: &Follow, host: &Host, since: LogPosition, tenure: &Mut
         match change_orders(node, change, left).await {
             Ok(_) => {
                 let next = Tenure::new(asked_at, ORDER_CLAIM);
-                *tenure.lock().unwrap_or_else(PoisonError::into_inner) = next;
+                *tenure.lock() = next;
             }
             Err(SubmitError::Refused(_) | SubmitError::Unacceptable(_)) => return,
             Err(SubmitError::Unknown { .. }) => {}

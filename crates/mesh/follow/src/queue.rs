@@ -3,9 +3,10 @@
 //! Each caller adds one piece of work, and waits for its own answer.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::{Either, select};
+use parking_lot::Mutex;
 
 use crate::signal::Signal;
 
@@ -47,14 +48,14 @@ impl<W, A> Queue<W, A> {
     ) -> Result<A, Unanswered> {
         let answer = Arc::default();
         {
-            let mut waiting = lock(&self.waiting);
+            let mut waiting = self.waiting.lock();
             if waiting.len() >= max {
                 return Err(Unanswered::Full);
             }
             waiting.push_back(Waiting { work, answer: Arc::clone(&answer) });
         }
         self.changed.notify();
-        match select(self.changed.until(|| lock(&answer).take()), timeout).await {
+        match select(self.changed.until(|| answer.lock().take()), timeout).await {
             Either::Left((answer, _)) => Ok(answer),
             Either::Right(_) => Err(Unanswered::Late),
         }
@@ -68,7 +69,7 @@ impl<W, A> Queue<W, A> {
         fit: impl Fn(usize, usize) -> bool,
     ) -> Vec<Waiting<W, A>> {
         let take = || {
-            let (mut waiting, mut total) = (lock(&self.waiting), 0);
+            let (mut waiting, mut total) = (self.waiting.lock(), 0);
             let sizes = waiting.iter().map(|one| size(&one.work)).enumerate();
             let count = sizes.take_while(|(before, size)| {
                 total += size;
@@ -82,13 +83,9 @@ impl<W, A> Queue<W, A> {
 
     /// Gives each caller its answer.
     pub(crate) fn answer(&self, answers: impl Iterator<Item = (Waiting<W, A>, A)>) {
-        answers.for_each(|(waiting, answer)| *lock(&waiting.answer) = Some(answer));
+        answers.for_each(|(waiting, answer)| *waiting.answer.lock() = Some(answer));
         self.changed.notify();
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

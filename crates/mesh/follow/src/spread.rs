@@ -4,7 +4,6 @@
 //! A lease is granted only after everything applied here has been sent to the child (R7). A child
 //! that is too far behind gets a snapshot in parts. A slow child costs no memory but its position.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +12,7 @@ use futures_util::future::{Either, select};
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt, SinkExt, StreamExt};
 use model::{LogPosition, NodeName};
+use parking_lot::Mutex;
 use wire::log::{Down, Subscribe, Up};
 
 use crate::apply::Needs;
@@ -38,8 +38,8 @@ struct Child<'a> {
 }
 
 impl Child<'_> {
-    fn asked(&self) -> std::sync::MutexGuard<'_, Option<u64>> {
-        self.asked.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    fn asked(&self) -> parking_lot::MutexGuard<'_, Option<u64>> {
+        self.asked.lock()
     }
 
     /// Whether the child asked for a lease, and this node has one to grant from.

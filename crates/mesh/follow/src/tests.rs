@@ -1,12 +1,13 @@
 //! A node with ports that do nothing, for tests of single steps.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, pending};
 use model::{Instance, Invalidation, LogPosition, Moment, NodeName};
+use parking_lot::Mutex;
 use wire::exchange::{Finding, Sample};
 use wire::log::{Ask, Fate, Submission, Subscribe, Told};
 
@@ -48,12 +49,12 @@ pub(crate) struct Hasty(Arc<Mutex<Duration>>);
 
 impl Host for Hasty {
     fn now(&self) -> Moment {
-        Moment::at(NOW + *self.0.lock().unwrap())
+        Moment::at(NOW + *self.0.lock())
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         let passed = self.0.clone();
-        async move { *passed.lock().unwrap() += time }.boxed()
+        async move { *passed.lock() += time }.boxed()
     }
 
     fn dice(&self) -> u128 {

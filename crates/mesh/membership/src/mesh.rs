@@ -5,13 +5,14 @@
 //! load one pointer. Writers hold the lock on [`Liveness`], so no change is lost. Nothing here
 //! decides where a request or command goes.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::{ArcSwap, Guard};
 use control::State;
 use follow::{Peer, Replica};
 use model::{Instance, Member, NodeName};
+use parking_lot::{Mutex, MutexGuard};
 use placement::{View, Weights};
 use ports::Mesh;
 use tokio::sync::watch;
@@ -141,7 +142,7 @@ impl Neighbours {
     }
 
     fn lock(&self) -> MutexGuard<'_, Liveness> {
-        self.liveness.lock().unwrap_or_else(PoisonError::into_inner)
+        self.liveness.lock()
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use control::{Command, CommandId, Envelope, Times};
 use follow::Replica;
 use model::limits::GOSSIP_BYTES_MAX;
 use model::{Instance, LogPosition, Member, NodeName, Secret, Tiers};
+use parking_lot::Mutex;
 use tokio::time::{Instant, advance, timeout};
 use wire::codec;
 use wire::gossip::Facts;
@@ -47,16 +48,16 @@ struct Line {
 
 impl Datagrams for Line {
     fn cast(&self, to: SocketAddr, message: Bytes) {
-        let silent = self.hub.silent.lock().unwrap();
+        let silent = self.hub.silent.lock();
         if silent.contains(&to) || silent.contains(&self.from) {
             return;
         }
-        let mut last = self.hub.last.lock().unwrap();
+        let mut last = self.hub.last.lock();
         last.push(message.clone());
         if last.len() > 100 {
             last.remove(0);
         }
-        if let Some(node) = self.hub.nodes.lock().unwrap().get(&to) {
+        if let Some(node) = self.hub.nodes.lock().get(&to) {
             node.deliver(self.from, message);
         }
     }
@@ -125,7 +126,7 @@ impl Town {
         let options = Options { name, instance, generation, address, seeds, interval };
         let line = Line { hub: Arc::clone(&self.hub), from: address };
         let gossip = Arc::new(Gossip::start(options, Arc::new(line), Arc::clone(&self.replica)));
-        self.hub.nodes.lock().unwrap().insert(address, Arc::clone(&gossip));
+        self.hub.nodes.lock().insert(address, Arc::clone(&gossip));
         gossip
     }
 
@@ -143,12 +144,12 @@ impl Town {
     }
 
     pub(crate) fn kill(&self, number: u16) {
-        self.hub.nodes.lock().unwrap().remove(&address(number));
+        self.hub.nodes.lock().remove(&address(number));
         self.silence([number]);
     }
 
     fn silence(&self, numbers: impl IntoIterator<Item = u16>) {
-        *self.hub.silent.lock().unwrap() = numbers.into_iter().map(address).collect();
+        *self.hub.silent.lock() = numbers.into_iter().map(address).collect();
     }
 }
 
@@ -247,7 +248,7 @@ async fn members_find_each_other_without_seeds_and_after_any_split() {
 async fn foreign_bytes_are_dropped_and_gossip_goes_on() {
     let town = Town::of(3);
     let nodes = town.start_all(3).await;
-    let honest = town.hub.last.lock().unwrap().clone();
+    let honest = town.hub.last.lock().clone();
     let mut foreign: Vec<Vec<u8>> = vec![vec![], vec![0; 3], vec![0xff; GOSSIP_BYTES_MAX + 1]];
     for message in honest.iter().rev().take(9) {
         for at in 0..message.len() {
@@ -350,7 +351,7 @@ async fn more_runs_than_a_digest_holds_do_not_end_gossip() {
     nodes[0].publish(&Facts { load: 7, ..Facts::default() });
     let heard = until(&nodes[1], |heard| heard[&name(0)].facts.load == 7).await;
     assert_eq!(heard[&name(0)].generation, 1, "its gossip never ended");
-    let sent = town.hub.last.lock().unwrap();
+    let sent = town.hub.last.lock();
     let longest = sent.iter().map(Bytes::len).max().unwrap();
     assert!((63_900..=65_507).contains(&longest), "{longest} bytes");
 }

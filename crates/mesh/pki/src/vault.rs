@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use control::{Command, Drawn, Duty, NewVault, State, Trust};
@@ -15,6 +15,7 @@ use machine::Machine;
 use membership::Neighbours;
 use model::{Member, NodeName, Sealed, SecretName, SignedKey, Tier};
 use offload::spawn_blocking;
+use parking_lot::Mutex;
 use tokio::time::timeout;
 use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, seal};
 
@@ -32,7 +33,7 @@ const RETRY: Duration = Duration::from_secs(1);
 
 /// Why a secret cannot be sealed or opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum VaultError {
+pub enum VaultError {
     /// There is no vault.
     #[error("no edge with HTTPS has joined yet: give one `https.listen`")]
     Missing,
@@ -129,7 +130,7 @@ impl Vault {
     /// The present vault and its private half, if this node can open it.
     fn key<'a>(&self, state: &'a State) -> Option<(&'a Drawn, Arc<SealingKey>)> {
         let vault = state.vault().drawn()?;
-        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut opened = self.opened.lock();
         if let Some(key) = opened.as_ref().filter(|key| key.public() == vault.key) {
             return Some((vault, key.clone()));
         }

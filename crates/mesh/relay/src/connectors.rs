@@ -7,7 +7,7 @@ mod connector;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::State;
@@ -21,7 +21,7 @@ use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX}
 use model::resource::{Document, Kind};
 use model::sort::{self, CollectTree};
 use model::{DefinitionName, DistributionName, Member, Moment, NodeName, Tier, TokenSecret};
-use serve::lock;
+use parking_lot::Mutex;
 use transport::pipe::Pipe;
 use transport::tunnel::{Applicant, Downlink};
 use transport::{LinkError, Sender};
@@ -125,7 +125,7 @@ impl Connectors {
     }
 
     fn of(&self, tunnel: &str) -> Vec<Arc<Connector>> {
-        let held = lock(&self.held);
+        let held = self.held.lock();
         held.iter()
             .filter(|it| it.tunnel.as_str() == tunnel && it.link.is_open())
             .cloned()
@@ -194,7 +194,7 @@ impl Connectors {
 
     pub fn note(&self, announce: Announce) {
         let now = Machine.now();
-        let mut announced = lock(&self.announced);
+        let mut announced = self.announced.lock();
         announced.retain(|(known, until)| now < *until && *known != announce);
         announced.push((announce, now.plus(ANNOUNCED)));
     }
@@ -203,7 +203,7 @@ impl Connectors {
     pub fn announced(&self, tunnel: &str) -> BTreeSet<NodeName> {
         let now = Machine.now();
         let counts = |it: &Announce| it.tunnel.as_str() == tunnel && it.node != self.me;
-        let announced = lock(&self.announced);
+        let announced = self.announced.lock();
         let recent = announced.iter().filter(|(it, until)| now < *until && counts(it));
         recent.map(|(it, _)| it.node.clone()).collect_tree()
     }
@@ -211,17 +211,17 @@ impl Connectors {
     /// The marks of the tunnels, for gossip.
     pub fn marks(&self) -> Vec<u32> {
         let state = self.replica.state();
-        let held = lock(&self.held);
+        let held = self.held.lock();
         let marks = held.iter().map(|it| tunnel::mark(state.secret(), it.tunnel.as_str()));
         sort::distinct(marks)
     }
 
     pub fn describe(&self) -> Vec<Connected> {
-        lock(&self.held).iter().map(|it| it.describe()).collect()
+        self.held.lock().iter().map(|it| it.describe()).collect()
     }
 
     pub fn states(&self) -> Vec<(Connected, ConnectorState)> {
-        lock(&self.held).iter().map(|it| (it.describe(), it.state())).collect()
+        self.held.lock().iter().map(|it| (it.describe(), it.state())).collect()
     }
 
     /// The tunnel that `secret` is for. Without one, the connection is closed.
@@ -240,7 +240,7 @@ impl Connectors {
     }
 
     fn list(&self, new: Connector) -> Option<Listed<'_>> {
-        let mut held = lock(&self.held);
+        let mut held = self.held.lock();
         let is_own = |it: &&Arc<Connector>| it.tunnel == new.tunnel && it.link.is_open();
         // A connector that crashes again and again leaves many silent connections.
         if held.iter().filter(is_own).count() >= CONNECTORS_MAX
@@ -330,7 +330,7 @@ fn describe(state: ConnectorState) -> &'static str {
 
 impl Drop for Listed<'_> {
     fn drop(&mut self) {
-        lock(&self.0.held).retain(|other| !Arc::ptr_eq(other, &self.1));
+        self.0.held.lock().retain(|other| !Arc::ptr_eq(other, &self.1));
     }
 }
 

@@ -4,13 +4,12 @@
 //! A detour only carries new connections, so no request takes two ways.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Mutex;
 use std::time::Duration;
 
 use machine::Machine;
 use model::limits::HANDSHAKE;
 use model::{Moment, NodeName, sort};
-use serve::lock;
+use parking_lot::Mutex;
 use transport::pipe::{self, Duplex, Pipe};
 use transport::{Channel, Target};
 use wire::hello::{Kind, Lane};
@@ -26,7 +25,7 @@ const SEARCH_PAUSE: Duration = Duration::from_secs(3);
 
 /// The detours of this node.
 #[derive(Default)]
-pub(crate) struct Detours {
+pub struct Detours {
     /// The node in between, by the node that is not reached.
     known: Mutex<BTreeMap<NodeName, NodeName>>,
     /// When a search for each node has last failed. Held during a search.
@@ -36,7 +35,7 @@ pub(crate) struct Detours {
 impl Relay {
     /// The nodes that this one reaches only through another, each with that one.
     pub fn detours(&self) -> Vec<(NodeName, NodeName)> {
-        let mut known = lock(&self.detours.known);
+        let mut known = self.detours.known.lock();
         known.retain(|node, _| self.is_cut_off_from(node));
         known.clone().into_iter().collect()
     }
@@ -75,7 +74,7 @@ impl Relay {
         if is_usable && let Ok(pipe) = self.open_pipe(&between, dial, Kind::Detour, frame).await {
             return Some((between, pipe));
         }
-        lock(&self.detours.known).remove(&node);
+        self.detours.known.lock().remove(&node);
         None
     }
 
@@ -94,7 +93,7 @@ impl Relay {
         let Some(node) = nodes.iter().find(|it| self.is_cut_off_from(it)) else { return };
         let mut failed = self.detours.failed.lock().await;
         failed.retain(|_, at| Machine.now().since(*at) < SEARCH_PAUSE);
-        if failed.contains_key(node) || lock(&self.detours.known).contains_key(node) {
+        if failed.contains_key(node) || self.detours.known.lock().contains_key(node) {
             return;
         }
         let query = &ReachesNode(node.clone());
@@ -102,7 +101,7 @@ impl Relay {
         match first(self.carriers(node), reaches).await {
             Some(through) => {
                 tracing::warn!(%node, %through, "this node cannot reach another: check the network between them");
-                lock(&self.detours.known).insert(node.clone(), through);
+                self.detours.known.lock().insert(node.clone(), through);
             }
             None => drop(failed.insert(node.clone(), Machine.now())),
         }

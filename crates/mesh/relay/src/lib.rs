@@ -11,7 +11,7 @@ pub mod connectors;
 
 use std::collections::HashMap;
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -27,8 +27,9 @@ use model::limits::tunnels::RELAYED_MAX;
 use model::origin::{local_name, tunnel_name};
 use model::{Member, Moment, NodeName, Origin};
 use origins::{Outbound, Relayed};
+use parking_lot::Mutex;
 use ports::Members;
-use serve::{Quota, lock};
+use serve::Quota;
 use transport::pipe::{self, Duplex, Pipe};
 use transport::{Channel, Links, Target};
 use wire::hello::Kind;
@@ -37,9 +38,9 @@ use wire::tunnel::{self, Dial};
 
 use crate::connectors::Connectors;
 
-pub(crate) use detours::Detours;
+pub use detours::Detours;
 pub use local_origins::LocalOrigins;
-pub(crate) use pauses::Pauses;
+pub use pauses::Pauses;
 
 /// How long other nodes are preferred to one through which a connection has failed: until gossip
 /// has told that it is dead, or has lost its connector.
@@ -115,7 +116,7 @@ impl origins::Relay for Relay {
     fn find_fallback(&self, to: Endpoint) -> BoxFuture<'_, Option<NodeName>> {
         Box::pin(async move {
             let node = self.find_connecting(&to).await?;
-            lock(&self.avoided).remove(&(node.clone(), to.domain_name));
+            self.avoided.lock().remove(&(node.clone(), to.domain_name));
             Some(node)
         })
     }
@@ -278,7 +279,7 @@ impl Relay {
     }
 
     fn is_avoided(&self, node: &NodeName, domain_name: &str) -> bool {
-        let mut avoided = lock(&self.avoided);
+        let mut avoided = self.avoided.lock();
         let now = Machine.now();
         avoided.retain(|_, until| now < *until);
         avoided.contains_key(&(node.clone(), domain_name.to_owned()))
@@ -325,12 +326,12 @@ impl Relay {
         frame: Bytes,
     ) -> Result<Pipe, String> {
         let new = || Arc::new(Quota::new(RELAYED_MAX));
-        let quota = lock(&self.open).entry(node.clone()).or_insert_with(new).clone();
+        let quota = self.open.lock().entry(node.clone()).or_insert_with(new).clone();
         let permit = quota.permit(&dial.domain_name).ok_or("too many connections are open")?;
         let avoided = self.avoided.clone();
         let key = (node.clone(), dial.domain_name.clone());
         let avoid = move || {
-            lock(&avoided).insert(key.clone(), Machine.now().plus(AVOIDED));
+            avoided.lock().insert(key.clone(), Machine.now().plus(AVOIDED));
         };
         let opened = async {
             let mut channel = self.links.open(&Target::Node(node.clone()), kind).await?;

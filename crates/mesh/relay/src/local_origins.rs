@@ -1,11 +1,11 @@
 //! This machine's folders and sockets, which a reload replaces.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use folder::LocalOrigin;
 use follow::Replica;
-use serve::lock;
+use parking_lot::Mutex;
 
 /// By the name of their site.
 #[derive(Default)]
@@ -14,7 +14,7 @@ pub struct LocalOrigins(Mutex<BTreeMap<String, LocalOrigin>>);
 impl LocalOrigins {
     /// Those that stay keep their release.
     pub fn replace(&self, new: &BTreeMap<String, LocalOrigin>) {
-        let mut old = lock(&self.0).clone();
+        let mut old = self.0.lock().clone();
         let keep_or_watch = |(site, origin): (&String, &LocalOrigin)| {
             let kept = old.extract_if(.., |name, it| name == site && it == origin).next();
             kept.unwrap_or_else(|| {
@@ -23,12 +23,12 @@ impl LocalOrigins {
             })
         };
         let all = new.iter().map(keep_or_watch).collect();
-        *lock(&self.0) = all;
+        *self.0.lock() = all;
         old.values().for_each(LocalOrigin::close);
     }
 
     pub fn get(&self, site: &str) -> Option<LocalOrigin> {
-        lock(&self.0).get(site).cloned()
+        self.0.lock().get(site).cloned()
     }
 
     /// Finds, each time that it is called, another site whose guards `site` would bypass, since both
@@ -42,7 +42,7 @@ impl LocalOrigins {
         move || {
             let state = replica.state();
             state.is_open_first_site(&site).then_some(())?;
-            let all = lock(&self.0);
+            let all = self.0.lock();
             let path = all.get(&site)?.path();
             let mut others = all.iter().filter(|(name, it)| **name != site && it.path() == path);
             others.find(|(name, _)| state.has_guards(name)).map(|(name, _)| name.clone())
@@ -50,6 +50,6 @@ impl LocalOrigins {
     }
 
     pub fn sites(&self) -> Vec<String> {
-        lock(&self.0).keys().cloned().collect()
+        self.0.lock().keys().cloned().collect()
     }
 }

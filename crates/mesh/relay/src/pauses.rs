@@ -12,7 +12,6 @@ use machine::Machine;
 use model::{Moment, NodeName};
 use origins::Outbound;
 use ports::Members;
-use serve::lock;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use transport::Target;
@@ -28,7 +27,7 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// The nodes through which no connection is to be opened.
 #[derive(Default)]
-pub(crate) struct Pauses(watch::Sender<HashMap<NodeName, Pause>>);
+pub struct Pauses(watch::Sender<HashMap<NodeName, Pause>>);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Pause {
@@ -57,7 +56,7 @@ impl Relay {
         }
         let pause = Pause { since: Machine.now(), will_return };
         self.pauses.0.send_modify(|all| all.extend([(node.clone(), pause)]));
-        let Some(open) = lock(&self.open).get(&node).cloned() else { return true };
+        let Some(open) = self.open.lock().get(&node).cloned() else { return true };
         open.holders().iter().for_each(|origin| origins.retire_connections(origin));
         let closing = async {
             loop {

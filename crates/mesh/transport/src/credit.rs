@@ -7,10 +7,11 @@
 //! three little-endian `u64`: stream id, consumed offset, limit. Offsets count frames' content.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::limits::STREAM_WINDOW_BYTES;
+use parking_lot::Mutex;
 use quinn::{Connection, StreamId};
 use tokio::sync::{Notify, watch};
 use wire::hello::Lane;
@@ -36,10 +37,6 @@ struct Report {
     limit: u64,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// The receiving side of a connection: the newest report of each stream, until it is sent.
 #[derive(Debug)]
 pub(crate) struct Outbox {
@@ -59,7 +56,7 @@ impl Outbox {
         stream.set_priority(1).map_err(|_| LinkError::Broken)?;
         loop {
             self.changed.notified().await;
-            let reports = std::mem::take(&mut *lock(&self.reports)).into_iter();
+            let reports = std::mem::take(&mut *self.reports.lock()).into_iter();
             let numbers = reports.flat_map(|(id, report)| [id, report.consumed, report.limit]);
             let bytes: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();
             stream.write_all(&bytes).await?;
@@ -92,7 +89,7 @@ impl Grant {
         if self.consumed >= self.due {
             self.due = self.consumed + REPORT_BYTES;
             let limit = self.window.advance(self.consumed, self.wanted);
-            lock(&self.outbox.reports).insert(self.id, Report { consumed: self.consumed, limit });
+            self.outbox.reports.lock().insert(self.id, Report { consumed: self.consumed, limit });
             self.outbox.changed.notify_one();
         }
     }
@@ -117,7 +114,7 @@ impl Inbox {
         loop {
             stream.read_exact(record.as_flattened_mut()).await.map_err(|_| LinkError::Broken)?;
             let [id, consumed, limit] = record.map(u64::from_le_bytes);
-            if let Some(body) = lock(&self.bodies).get(&id) {
+            if let Some(body) = self.bodies.lock().get(&id) {
                 body.send_replace(Report { consumed, limit });
             }
         }
@@ -138,7 +135,7 @@ pub(crate) struct Credit {
 impl Credit {
     pub(crate) fn new(inbox: Arc<Inbox>, id: StreamId) -> Credit {
         let (sender, reports) = watch::channel(Report { consumed: 0, limit: BASE_BYTES });
-        lock(&inbox.bodies).insert(id.into(), sender);
+        inbox.bodies.lock().insert(id.into(), sender);
         let window = Window::new(&inbox.budget);
         Credit { inbox, id: id.into(), reports, window, sent: 0, limit: BASE_BYTES }
     }
@@ -164,6 +161,6 @@ impl Credit {
 
 impl Drop for Credit {
     fn drop(&mut self) {
-        lock(&self.inbox.bodies).remove(&self.id);
+        self.inbox.bodies.lock().remove(&self.id);
     }
 }

@@ -7,13 +7,14 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{self, Either};
 use model::NodeName;
 use model::limits::{CASTS_QUEUED_MAX, HANDSHAKE, LINKS_MAX};
+use parking_lot::{Mutex, RwLock};
 use quinn::{ClientConfig, ConnectionError, Endpoint, EndpointConfig};
 use tokio::select;
 use tokio::sync::mpsc;
@@ -61,7 +62,7 @@ impl Dialler {
 
     /// Uses other credentials from now on.
     pub(crate) fn renew(&self, config: ClientConfig) {
-        *self.config.write().expect("nothing panics while it is held") = config;
+        *self.config.write() = config;
     }
 
     /// The connection to `address`. `wanted` is the node expected there, to be reported if the
@@ -86,14 +87,14 @@ impl Dialler {
 
     /// An open connection to `address`, if there is one.
     pub(crate) fn open_link(&self, address: SocketAddr) -> Option<Arc<Link>> {
-        let slots = self.slots.read().expect("nothing panics while it is held");
+        let slots = self.slots.read();
         let mut lanes = [Lane::Control, Lane::Bulk].into_iter();
         lanes.find_map(|lane| slots.get(&(canonical(address), lane))?.open())
     }
 
     /// The open connections for control messages.
     pub(crate) fn control_links(&self) -> Vec<Arc<Link>> {
-        let slots = self.slots.read().expect("nothing panics while it is held");
+        let slots = self.slots.read();
         let control = slots.iter().filter(|((_, lane), _)| *lane == Lane::Control);
         control.filter_map(|(_, slot)| slot.open()).collect()
     }
@@ -116,7 +117,7 @@ impl Dialler {
 
     /// Runs a task that is aborted when this node's connections are closed.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let mut tasks = self.tasks.lock().expect("nothing panics while it is held");
+        let mut tasks = self.tasks.lock();
         while let Some(ended) = tasks.try_join_next() {
             debug_assert!(ended.is_ok(), "link tasks do not panic: {ended:?}");
         }
@@ -125,8 +126,8 @@ impl Dialler {
 
     /// Aborts every task, and returns an error to all callers that wait for one.
     pub(crate) fn abort(&self) {
-        self.tasks.lock().expect("nothing panics while it is held").abort_all();
-        for slot in self.slots.read().expect("nothing panics while it is held").values() {
+        self.tasks.lock().abort_all();
+        for slot in self.slots.read().values() {
             let closed = LinkError::Lost(ConnectionError::LocallyClosed);
             slot.fall(closed, Instant::now(), Past::default());
         }
@@ -134,12 +135,12 @@ impl Dialler {
 
     fn slot(&self, address: SocketAddr, lane: Lane) -> Result<Arc<Slot>, LinkError> {
         let at = (address, lane);
-        let slots = self.slots.read().expect("nothing panics while it is held");
+        let slots = self.slots.read();
         if let Some(slot) = slots.get(&at) {
             return Ok(Arc::clone(slot));
         }
         drop(slots);
-        let mut slots = self.slots.write().expect("nothing panics while it is held");
+        let mut slots = self.slots.write();
         if slots.len() >= LINKS_MAX {
             slots.retain(|_, slot| !slot.is_idle());
         }
@@ -241,7 +242,7 @@ impl Dialler {
     ) -> Result<Dialled, LinkError> {
         let unreachable = |end| LinkError::Unreachable(address, end);
         let dial = async {
-            let mut config = self.config.read().expect("nothing panics while it is held").clone();
+            let mut config = self.config.read().clone();
             if lane == Lane::Relay {
                 tls::for_relay(&mut config);
             }

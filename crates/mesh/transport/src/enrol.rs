@@ -8,11 +8,12 @@ pub(crate) mod listener;
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use message::Request;
 use model::limits::{CERTIFY_BYTES_MAX, ENROLMENT, ENROLMENT_PAUSE, ENROLMENTS_MAX};
 use model::{NodeName, Region, Viewer};
+use parking_lot::{Mutex, MutexGuard};
 use quinn::Connection;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
@@ -75,7 +76,7 @@ struct Place<'a> {
 
 impl Porch {
     fn lock(&self) -> MutexGuard<'_, BTreeSet<IpAddr>> {
-        self.0.lock().expect("nothing panics while it is held")
+        self.0.lock()
     }
 
     /// A place for a new machine, unless there are too many, or another one from its network.

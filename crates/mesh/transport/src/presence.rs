@@ -6,10 +6,11 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use model::limits::{FAILURES_QUEUED_MAX, MEMBERS_MAX};
 use model::{Instance, NodeName};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{broadcast, watch};
 use tracing::{error, warn};
 use wire::hello::Lane;
@@ -123,7 +124,7 @@ impl Presence {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeName, Peer>> {
-        self.peers.lock().expect("nothing panics while it is held")
+        self.peers.lock()
     }
 }
 

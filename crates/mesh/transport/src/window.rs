@@ -3,7 +3,9 @@
 //! Every stream has [`BASE_BYTES`]. A long link needs more, and takes it from the budget: at most
 //! an equal share, and at most half of what is free, so that something is left for the next stream.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 /// The window of a stream that gets nothing from the budget: 3 MB/s at 160 ms.
 pub(crate) const BASE_BYTES: u64 = 512 * 1024;
@@ -27,7 +29,7 @@ impl Budget {
     }
 
     fn usage(&self) -> MutexGuard<'_, Usage> {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+        self.usage.lock()
     }
 }
 

@@ -6,10 +6,11 @@
 //! delay of its own; the caller keeps packets in order ([`Pace`]).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::{NodeName, Region};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::bottleneck::{Bottleneck, Protocol, Queue};
@@ -73,7 +74,7 @@ impl Link {
 
     /// The queue at its bottleneck.
     pub fn queue(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 }
 

@@ -12,7 +12,7 @@ mod manner;
 mod scene;
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,6 +20,7 @@ use caching::{ByteRange, Ranged};
 use futures_util::{FutureExt, StreamExt};
 use gateway::{Limits, Listener, Visit};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use parking_lot::Mutex;
 use ports::Body;
 use serve::{Request, Response};
 use tokio::sync::watch;
@@ -61,12 +62,12 @@ impl Origin {
 
     /// Stops listening and breaks all connections, until [`Origin::open`].
     pub fn close(&self) {
-        *self.door.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.door.lock() = None;
     }
 
     /// Listens again on the same address, with the same content.
     pub fn open(&self) -> anyhow::Result<()> {
-        let mut door = self.door.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut door = self.door.lock();
         if door.is_none() {
             *door = Some(attend(Listener::bind(self.address)?, &self.scene));
         }

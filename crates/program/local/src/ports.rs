@@ -7,7 +7,8 @@
 use std::io;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 const RANGE: Range<u16> = 12_000..32_000;
 const BLOCK: u16 = 50;
@@ -17,7 +18,7 @@ static POOL: Mutex<Pool> = Mutex::new(Pool { reservations: Vec::new(), unused: 0
 
 /// A port that is free for TCP and UDP; never the same one twice, also not in two processes.
 pub fn free() -> io::Result<u16> {
-    POOL.lock().unwrap_or_else(PoisonError::into_inner).take()
+    POOL.lock().take()
 }
 
 #[derive(Default)]

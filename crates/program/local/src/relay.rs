@@ -10,12 +10,13 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use model::NodeName;
+use parking_lot::{Mutex, RwLock};
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -50,19 +51,19 @@ struct Switch {
 
 impl Switch {
     fn route(&self, way: &Way) -> Option<Route> {
-        self.matrix.read().unwrap_or_else(PoisonError::into_inner).route(way)
+        self.matrix.read().route(way)
     }
 
     fn shape(&self, way: &Way) -> Option<Shape> {
-        self.matrix.read().unwrap_or_else(PoisonError::into_inner).shape(way)
+        self.matrix.read().shape(way)
     }
 
     fn name(&self, address: SocketAddr) -> Option<NodeName> {
-        self.names.read().unwrap_or_else(PoisonError::into_inner).get(&address).cloned()
+        self.names.read().get(&address).cloned()
     }
 
     fn tally(&self, way: &Way) -> Arc<Tally> {
-        let mut tallies = self.tallies.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tallies = self.tallies.lock();
         Arc::clone(tallies.entry(way.clone()).or_default())
     }
 }
@@ -87,10 +88,10 @@ impl Wires {
     /// without a relay is not recognized by the others' relays.
     pub fn front(&self, name: &NodeName, node: SocketAddr, at: SocketAddr) -> io::Result<()> {
         let front = Arc::new(bind(at)?);
-        let mut names = self.switch.names.write().unwrap_or_else(PoisonError::into_inner);
+        let mut names = self.switch.names.write();
         names.insert(node, name.clone());
         let relay = Relay { switch: Arc::clone(&self.switch), name: name.clone(), node, front };
-        self.relays.lock().unwrap_or_else(PoisonError::into_inner).spawn(relay.run());
+        self.relays.lock().spawn(relay.run());
         Ok(())
     }
 
@@ -159,7 +160,7 @@ impl Wires {
 
     /// The bytes delivered between each pair of known nodes.
     pub fn carried_bytes(&self) -> Vec<(NodeName, NodeName, u64)> {
-        let tallies = self.switch.tallies.lock().unwrap_or_else(PoisonError::into_inner);
+        let tallies = self.switch.tallies.lock();
         let known = tallies.iter().filter_map(|(way, tally)| {
             let bytes = tally.carried_bytes.load(Ordering::Relaxed);
             Some((way.from.clone()?, way.to.clone()?, bytes))
@@ -177,7 +178,7 @@ impl Wires {
     }
 
     fn change<T>(&self, change: impl FnOnce(&mut Matrix) -> T) {
-        change(&mut self.switch.matrix.write().unwrap_or_else(PoisonError::into_inner));
+        change(&mut self.switch.matrix.write());
     }
 }
 
@@ -270,7 +271,7 @@ struct Lane {
 impl Lane {
     fn put(&self, bytes: &[u8]) {
         let route = self.switch.route(&self.way);
-        let mut pace = self.pace.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pace = self.pace.lock();
         let arrival = route
             .and_then(|route| pace.arrival(Instant::now(), &route, Protocol::Udp, bytes.len()));
         let queued = arrival.is_some_and(|arrival| {

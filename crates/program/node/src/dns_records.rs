@@ -11,7 +11,7 @@ mod challenges;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::State;
@@ -23,8 +23,8 @@ use membership::{Gossip, Neighbours};
 use model::dns::{DnsReport, DrainedEdge};
 use model::dns_provider::DnsProvider;
 use model::{DefinitionName, Host, LogPosition};
+use parking_lot::Mutex;
 use ports::Origins;
-use serve::lock;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use wire::dns::{GetDnsReport, READ_WAIT, SetChallenge};
@@ -96,9 +96,9 @@ impl DnsRecords {
         };
         let probes = async {
             loop {
-                if !lock(&self.leader).domains.is_empty() {
+                if !self.leader.lock().domains.is_empty() {
                     let probes = probes::run(&self).await;
-                    lock(&self.leader).probes = probes;
+                    self.leader.lock().probes = probes;
                 }
                 sleep(PROBE_PAUSE).await;
             }
@@ -116,7 +116,7 @@ impl DnsRecords {
 
     fn tick(&self) {
         let state = self.state();
-        let leader = &mut *lock(&self.leader);
+        let leader = &mut *self.leader.lock();
         if !self.leads() || state.dns_providers().next().is_none() {
             *leader = Leader::default();
             return;
@@ -171,7 +171,7 @@ impl DnsRecords {
     }
 
     fn domain(&self, host: &Host) -> Option<Arc<Domain>> {
-        lock(&self.leader).domains.get(host).map(|it| it.domain.clone())
+        self.leader.lock().domains.get(host).map(|it| it.domain.clone())
     }
 
     /// Reads the domains that the query names, and describes all. `None` unless this node leads.
@@ -195,7 +195,7 @@ impl DnsRecords {
         }
         self.tick();
         let state = self.state();
-        let leader = lock(&self.leader);
+        let leader = self.leader.lock();
         let domains = state.dns_domains().filter_map(|(host, site)| {
             Some(leader.domains.get(host)?.domain.report(site.name.as_str()))
         });
@@ -236,7 +236,7 @@ impl DnsRecords {
     pub(crate) async fn restore(&self, host: Host) -> Result<LogPosition, String> {
         self.tick();
         let name = self.state().dns_name(&host).map(|it| it.provider.clone());
-        let provider = name.and_then(|it| lock(&self.leader).providers.get(&it).cloned());
+        let provider = name.and_then(|it| self.leader.lock().providers.get(&it).cloned());
         let provider = provider.ok_or("its [[dns_provider]] is gone: apply that again")?;
         let domain = Domain::new(&host, &provider, &self.follow);
         addresses::restore(&domain).await.map_err(|error| error.to_string())?;

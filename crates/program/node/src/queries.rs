@@ -48,7 +48,7 @@ use crate::serving::journal::Journal;
 pub(crate) struct Sources {
     pub(crate) member: adapters::Node,
     pub(crate) voter_secrets: [Arc<dyn VoterSecret>; 3],
-    pub(crate) clock_skew: Arc<std::sync::Mutex<Option<Skew>>>,
+    pub(crate) clock_skew: Arc<parking_lot::Mutex<Option<Skew>>>,
     pub(crate) peer_drain: Arc<PeerDrain>,
     pub(crate) world: Arc<World>,
     pub(crate) edge: Arc<Edge>,

@@ -3,7 +3,7 @@
 //! The order matters: no request is accepted before everything that is needed to answer it has
 //! started.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use anyhow::Context;
 use futures_util::FutureExt;
@@ -11,6 +11,7 @@ use futures_util::future::{BoxFuture, LocalBoxFuture};
 use gateway::{CertificateFiles, Shutdown, WatchedCertificate};
 use model::Tier;
 use offload::spawn_blocking;
+use parking_lot::Mutex;
 use pki::certificates::{Sources, Supply};
 use pki::session_keys;
 use tokio::task::JoinSet;
@@ -58,7 +59,7 @@ pub fn run(mut config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
             Ok(running) => running.until_stopped(signals).await,
             Err(error) => Err(error),
         };
-        let sockets = std::mem::take(&mut *sockets.lock().unwrap_or_else(PoisonError::into_inner));
+        let sockets = std::mem::take(&mut *sockets.lock());
         ended.map_err(|error| restart::with_sockets(error, sockets))
     })
 }

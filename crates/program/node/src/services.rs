@@ -4,7 +4,7 @@
 mod journal;
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::UNIX_EPOCH;
 
 use adapters::{CachePort, Ledger};
@@ -18,6 +18,7 @@ use gateway::WatchedCertificate;
 use machine::Machine;
 use membership::{Gossip, Neighbours};
 use origins::{Outbound, Reach};
+use parking_lot::Mutex;
 use pki::certificate_wait::CertificateWait;
 use pki::certify::Certifier;
 use pki::certify::keyring::Keyring;

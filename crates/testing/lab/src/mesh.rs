@@ -6,8 +6,8 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use model::{
     Attributes, CacheBehavior, CacheKey, Distribution, Host, Instance, Invalidation, LogPosition,
     Member, NodeName, Origin, Party, Path, Purging, Secret, Tier,
 };
+use parking_lot::Mutex;
 use placement::{View, Weights};
 use ports::{Account, Entry, Mesh};
 use serve::{HealthTable, World};
@@ -149,12 +150,12 @@ impl Lab {
 
     /// The accounts that the node `name` recorded.
     pub fn accounts(&self, name: &str) -> Vec<Account> {
-        self.nodes[name].notes.accounts.lock().unwrap().clone()
+        self.nodes[name].notes.accounts.lock().clone()
     }
 
     /// The servers that the log of the node `name` has named, since it follows no redirect to them.
     pub fn unfollowed(&self, name: &str) -> Vec<String> {
-        self.nodes[name].notes.unfollowed.lock().unwrap().clone()
+        self.nodes[name].notes.unfollowed.lock().clone()
     }
 
     /// Stops recording accounts, and sampling requests for advice.
@@ -169,12 +170,12 @@ impl Lab {
 
     /// The purges that viewers requested from the node `name`.
     pub fn purged(&self, name: &str) -> Vec<Invalidation> {
-        self.nodes[name].facts.purged.lock().unwrap().clone()
+        self.nodes[name].facts.purged.lock().clone()
     }
 
     /// The nodes that the node `name` doubted.
     pub fn doubted(&self, name: &str) -> Vec<String> {
-        let doubted = self.nodes[name].roster.doubted.lock().unwrap();
+        let doubted = self.nodes[name].roster.doubted.lock();
         doubted.iter().map(NodeName::to_string).collect()
     }
 
@@ -204,7 +205,7 @@ impl Lab {
     /// Makes gossip report everywhere that the oldest node speaks `protocol`.
     pub fn set_oldest_protocol(&self, protocol: u16) {
         for node in self.nodes.values() {
-            *node.roster.oldest_protocol.lock().unwrap() = Some(protocol);
+            *node.roster.oldest_protocol.lock() = Some(protocol);
         }
     }
 
@@ -294,19 +295,19 @@ impl Lab {
 
     /// Runs `action`, and returns the computations that nodes have begun in it, without running them.
     pub fn defer_jobs(&self, action: impl FnOnce()) -> Vec<Box<dyn FnOnce() + Send>> {
-        *self.desk.jobs.lock().unwrap() = Some(Vec::new());
+        *self.desk.jobs.lock() = Some(Vec::new());
         action();
-        self.desk.jobs.lock().unwrap().take().unwrap_or_default()
+        self.desk.jobs.lock().take().unwrap_or_default()
     }
 
     /// Lets requests run the fills that they start, as on a thread that is not busy with hits.
     pub fn run_fills_inline(&self) {
-        *self.desk.runs_fills_inline.lock().unwrap() = true;
+        *self.desk.runs_fills_inline.lock() = true;
     }
 
     /// Makes every random draw give `number`, instead of 0.
     pub fn set_dice(&self, number: u128) {
-        *self.desk.dice.lock().unwrap() = number;
+        *self.desk.dice.lock() = number;
     }
 
     /// Sends `ask` to the node `name`, without running any task.
@@ -359,9 +360,9 @@ impl Lab {
     pub fn finish<T: Send + 'static>(&self, task: impl Future<Output = T> + Send + 'static) -> T {
         let slot = Arc::new(Mutex::new(None));
         let filled = slot.clone();
-        self.spawn(async move { *filled.lock().unwrap() = Some(task.await) }.boxed());
+        self.spawn(async move { *filled.lock() = Some(task.await) }.boxed());
         self.run();
-        slot.lock().unwrap().take().expect("the task is stuck")
+        slot.lock().take().expect("the task is stuck")
     }
 
     /// Polls woken tasks until there are none.
@@ -375,7 +376,7 @@ impl Lab {
         let mut steps = 0;
         let mut tasks = self.tasks.borrow_mut();
         loop {
-            tasks.extend(self.desk.spawned.lock().unwrap().drain(..).map(Task::new));
+            tasks.extend(self.desk.spawned.lock().drain(..).map(Task::new));
             let before = steps;
             for task in tasks.iter_mut() {
                 if steps == most {
@@ -384,7 +385,7 @@ impl Lab {
                 steps += usize::from(task.poll_if_woken());
             }
             tasks.retain(|task| task.future.is_some());
-            let is_quiet = steps == before && self.desk.spawned.lock().unwrap().is_empty();
+            let is_quiet = steps == before && self.desk.spawned.lock().is_empty();
             if is_quiet || steps == most {
                 return steps;
             }

@@ -4,7 +4,7 @@
 //! Every request is recorded with the node that sent it.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Poll, Waker};
 
 use bytes::Bytes;
@@ -14,6 +14,7 @@ use http::header::{CONTENT_LENGTH, ETAG, IF_NONE_MATCH};
 use http::{HeaderMap, Method, StatusCode};
 use model::limits::origins::WHOLE_BODY_BYTES_MAX;
 use model::{NodeName, Origin};
+use parking_lot::Mutex;
 use ports::{Body, BodyError, Chunk, OriginAnswer, OriginError, OriginRequest};
 
 use crate::viewer::fields;
@@ -61,7 +62,7 @@ impl Script {
 
     /// Answers `target` with what `route` returns for the request from now on.
     pub fn by(&self, target: &str, route: impl Fn(&Seen) -> Reply + Send + Sync + 'static) {
-        self.routes.lock().unwrap().insert(target.into(), Arc::new(route));
+        self.routes.lock().insert(target.into(), Arc::new(route));
     }
 
     /// The same for all targets that have no reply of their own.
@@ -71,12 +72,12 @@ impl Script {
 
     /// All requests so far.
     pub fn seen(&self) -> Vec<Seen> {
-        self.seen.lock().unwrap().clone()
+        self.seen.lock().clone()
     }
 
     /// The number of requests so far.
     pub fn count(&self) -> usize {
-        self.seen.lock().unwrap().len()
+        self.seen.lock().len()
     }
 
     /// The names of the nodes that sent requests.
@@ -86,7 +87,7 @@ impl Script {
 
     /// How many bytes of bodies were taken from the origin so far.
     pub fn sent_bytes(&self) -> u64 {
-        *self.sent_bytes.lock().unwrap()
+        *self.sent_bytes.lock()
     }
 
     /// The port by which the node `name` reaches the origin.
@@ -95,11 +96,11 @@ impl Script {
     }
 
     fn note(&self, mut seen: Seen) -> Reply {
-        let mut all = self.seen.lock().unwrap();
+        let mut all = self.seen.lock();
         seen.earlier = all.len();
         all.push(seen.clone());
         drop(all);
-        let routes = self.routes.lock().unwrap();
+        let routes = self.routes.lock();
         let route = routes.get(&seen.target).or(routes.get("")).cloned();
         drop(routes);
         route.unwrap_or_else(|| panic!("nobody wrote what {} answers", seen.target))(&seen)
@@ -164,7 +165,7 @@ fn body_of(script: Arc<Script>, parts: Vec<Part>, bytes: Option<u64>) -> Body {
     if let ([Part::Data(data)], Some(bytes @ ..=WHOLE_BODY_BYTES_MAX)) = (&parts[..], bytes)
         && data.len() as u64 == bytes
     {
-        *script.sent_bytes.lock().unwrap() += bytes;
+        *script.sent_bytes.lock() += bytes;
         return Body::from_bytes(data.clone());
     }
     let parts = stream::iter(parts).filter_map(move |part| {
@@ -172,7 +173,7 @@ fn body_of(script: Arc<Script>, parts: Vec<Part>, bytes: Option<u64>) -> Body {
         async move {
             match part {
                 Part::Data(data) => {
-                    *script.sent_bytes.lock().unwrap() += data.len() as u64;
+                    *script.sent_bytes.lock() += data.len() as u64;
                     Some(Ok(Chunk::Data(data)))
                 }
                 Part::Trailers(fields) => Some(Ok(Chunk::Trailers(fields))),
@@ -308,7 +309,7 @@ struct Latch {
 impl Gate {
     /// Opens the gate for good.
     pub fn open(&self) {
-        let mut latch = self.0.lock().unwrap();
+        let mut latch = self.0.lock();
         latch.is_open = true;
         latch.waiting.drain(..).for_each(Waker::wake);
     }
@@ -316,7 +317,7 @@ impl Gate {
     /// Waits until the gate is open.
     pub async fn passed(&self) {
         poll_fn(|context| {
-            let mut latch = self.0.lock().unwrap();
+            let mut latch = self.0.lock();
             if latch.is_open {
                 return Poll::Ready(());
             }

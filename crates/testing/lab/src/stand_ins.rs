@@ -4,8 +4,8 @@
 
 use std::io;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use arc_swap::{ArcSwap, Guard};
@@ -18,6 +18,7 @@ use model::{
     Attributes, CacheKey, Country, FieldLevelEncryption, Guessed, Invalidation, Level, LogPosition,
     Moment, NodeName, SiteKey, Tags,
 };
+use parking_lot::Mutex;
 use policy::access::Claim;
 use ports::{Account, Knowledge, Mesh, Noted, Purged};
 
@@ -47,16 +48,16 @@ pub(crate) struct Desk {
 impl Desk {
     /// Moves the clock, and wakes those whose time has come.
     pub(crate) fn pass(&self, time: Duration) {
-        let mut now = self.now.lock().unwrap();
+        let mut now = self.now.lock();
         *now += time;
         let due = |(until, _): &mut (Duration, Gate)| *until <= *now;
-        self.asleep.lock().unwrap().extract_if(.., due).for_each(|(_, gate)| gate.open());
+        self.asleep.lock().extract_if(.., due).for_each(|(_, gate)| gate.open());
     }
 }
 
 impl ports::Host for Desk {
     fn now(&self) -> Moment {
-        Moment::at(*self.now.lock().unwrap())
+        Moment::at(*self.now.lock())
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
@@ -65,29 +66,29 @@ impl ports::Host for Desk {
 
     fn tick(&self, time: Duration) -> BoxFuture<'static, ()> {
         let gate = Gate::default();
-        let until = *self.now.lock().unwrap() + time;
-        self.asleep.lock().unwrap().push((until, gate.clone()));
+        let until = *self.now.lock() + time;
+        self.asleep.lock().push((until, gate.clone()));
         async move { gate.passed().await }.boxed()
     }
 
     fn dice(&self) -> u128 {
-        *self.dice.lock().unwrap()
+        *self.dice.lock()
     }
 
     fn wall(&self) -> SystemTime {
-        SystemTime::UNIX_EPOCH + Duration::from_secs(784_111_777) + *self.now.lock().unwrap()
+        SystemTime::UNIX_EPOCH + Duration::from_secs(784_111_777) + *self.now.lock()
     }
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
-        self.spawned.lock().unwrap().push(task);
+        self.spawned.lock().push(task);
     }
 
     fn is_serving_hits(&self) -> bool {
-        !*self.runs_fills_inline.lock().unwrap()
+        !*self.runs_fills_inline.lock()
     }
 
     fn compute(&self, job: Job) {
-        match &mut *self.jobs.lock().unwrap() {
+        match &mut *self.jobs.lock() {
             Some(deferred) => deferred.push(job),
             None => job(),
         }
@@ -207,7 +208,7 @@ impl Facts {
     }
 
     fn await_changes(&self) -> BoxFuture<'static, bool> {
-        let Some(gate) = self.changes_applied.lock().unwrap().clone() else {
+        let Some(gate) = self.changes_applied.lock().clone() else {
             return ready(false).boxed();
         };
         async move { gate.passed().await }.map(|()| true).boxed()
@@ -216,7 +217,7 @@ impl Facts {
     /// Replaces the state.
     pub(crate) fn apply(&self, state: State) {
         let now = ports::Host::now(&*self.desk);
-        self.history.lock().unwrap().push((now, state.applied()));
+        self.history.lock().push((now, state.applied()));
         self.state.store(Arc::new(state));
     }
 }
@@ -224,7 +225,7 @@ impl Facts {
 impl ports::Ledger for Facts {
     fn knowledge(&self) -> Knowledge {
         let lease = self.state.load().lease();
-        let valid_until = match *self.lease.lock().unwrap() {
+        let valid_until = match *self.lease.lock() {
             Granted::Always => Some(ports::Host::now(&*self.desk).plus(lease)),
             Granted::Until(moment) => Some(moment),
             Granted::Never => None,
@@ -241,7 +242,7 @@ impl ports::Ledger for Facts {
     }
 
     fn confirm(&self, _patience: Duration) -> BoxFuture<'static, bool> {
-        let (answers, gate) = self.voters.lock().unwrap().clone();
+        let (answers, gate) = self.voters.lock().clone();
         async move {
             gate.passed().await;
             answers
@@ -256,7 +257,7 @@ impl ports::Ledger for Facts {
         level: Level,
         _: Duration,
     ) -> BoxFuture<'static, Purged> {
-        self.purged.lock().unwrap().push(purge);
+        self.purged.lock().push(purge);
         ready(Purged::Reached { id: "7".into(), level }).boxed()
     }
 
@@ -267,19 +268,19 @@ impl ports::Ledger for Facts {
         _: Duration,
     ) -> BoxFuture<'static, Option<Noted>> {
         let state = self.state.load();
-        let mut pending = self.pending.lock().unwrap();
+        let mut pending = self.pending.lock();
         pending.add(Changed::of(state.secret(), &purge), None);
         for one in guessed {
             pending.add_guessed(purge.distribution.clone(), one.mark(state.secret()), None);
         }
-        self.purged.lock().unwrap().push(purge);
+        self.purged.lock().push(purge);
         let position = LogPosition::new(state.applied().epoch(), state.applied().index() + 1);
         let noted = Noted { position, is_alone: true };
         self.await_changes().map(move |is_applied| is_applied.then_some(noted)).boxed()
     }
 
     fn has_pending_changes(&self) -> bool {
-        !self.pending.lock().unwrap().is_empty()
+        !self.pending.lock().is_empty()
     }
 
     fn pending_change(
@@ -288,12 +289,12 @@ impl ports::Ledger for Facts {
         tags: Option<&Tags>,
         _: Duration,
     ) -> Option<BoxFuture<'static, bool>> {
-        let covers = self.pending.lock().unwrap().covers(self.state.load().secret(), url, tags);
+        let covers = self.pending.lock().covers(self.state.load().secret(), url, tags);
         covers.then(|| self.await_changes())
     }
 
     fn applied_at(&self, moment: Moment) -> LogPosition {
-        let history = self.history.lock().unwrap();
+        let history = self.history.lock();
         let before = history.iter().rev().find(|(from, _)| *from <= moment);
         before.map_or(LogPosition::ZERO, |(_, position)| *position)
     }
@@ -328,11 +329,11 @@ impl ports::Members for Roster {
     }
 
     fn oldest_protocol(&self) -> Option<u16> {
-        *self.oldest_protocol.lock().unwrap()
+        *self.oldest_protocol.lock()
     }
 
     fn doubt(&self, node: &NodeName) {
-        self.doubted.lock().unwrap().push(node.clone());
+        self.doubted.lock().push(node.clone());
         self.leave_out(node);
     }
 }
@@ -352,12 +353,12 @@ pub(crate) struct Notes {
 impl ports::Journal for Notes {
     fn record(&self, account: Box<Account>) {
         if !self.is_off.load(Ordering::Relaxed) {
-            self.accounts.lock().unwrap().push(*account);
+            self.accounts.lock().push(*account);
         }
     }
 
     fn redirect_not_followed(&self, _: &model::DistributionName, server: &str, _: &str) {
-        self.unfollowed.lock().unwrap().push(server.to_owned());
+        self.unfollowed.lock().push(server.to_owned());
     }
 
     fn wants_clue(&self, _: u64, _: &CacheKey, _: Moment) -> Option<u32> {

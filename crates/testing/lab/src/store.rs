@@ -4,13 +4,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
 use std::ops::Bound;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, Object};
+use parking_lot::{Mutex, MutexGuard};
 use ports::{CachedResponse, Demand, Entry, Outline};
 
 use crate::origin::Gate;
@@ -140,7 +141,7 @@ impl MemoryStore {
     }
 
     fn lock(&self) -> MutexGuard<'_, Held> {
-        self.held.lock().unwrap()
+        self.held.lock()
     }
 }
 

@@ -3,13 +3,14 @@
 //! The test can look at what has arrived so far at any time. So it can tell a streamed response
 //! from a buffered one, and a complete body from a broken one.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use edge::Edge;
 use futures_util::future::{AbortHandle, BoxFuture, abortable};
 use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version};
+use parking_lot::Mutex;
 use ports::{Body, BodyError, BodyStream, Channel, Chunk, Handshake, Scheme};
 use serve::{Headers, Request, Response};
 
@@ -126,8 +127,7 @@ impl Ask {
         let viewer = model::Viewer::at(viewer.into());
         let received = Arc::new(Mutex::new(Received::default()));
         let heard = received.clone();
-        let interim: ports::Interim =
-            Arc::new(move |_, fields| heard.lock().unwrap().hints.push(fields));
+        let interim: ports::Interim = Arc::new(move |_, fields| heard.lock().hints.push(fields));
         let interim = Some(interim);
         let request = Request {
             version,
@@ -153,8 +153,8 @@ impl Ask {
 }
 
 async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) {
-    noted.lock().unwrap().is_patched = matches!(response.headers, Headers::Patched(_));
-    noted.lock().unwrap().head = Some((response.status, response.headers.into_map()));
+    noted.lock().is_patched = matches!(response.headers, Headers::Patched(_));
+    noted.lock().head = Some((response.status, response.headers.into_map()));
     if let Some(gate) = reads {
         gate.passed().await;
     }
@@ -165,9 +165,9 @@ async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) 
         match chunk {
             Ok(Chunk::Data(data)) => {
                 delivery.sent(data.len() as u64);
-                noted.lock().unwrap().chunks.push(data);
+                noted.lock().chunks.push(data);
             }
-            Ok(Chunk::Trailers(trailers)) => noted.lock().unwrap().trailers = Some(trailers),
+            Ok(Chunk::Trailers(trailers)) => noted.lock().trailers = Some(trailers),
             Err(error) => {
                 delivery.failed(&error);
                 end = Err(error);
@@ -178,7 +178,7 @@ async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) 
     if end.is_ok() {
         delivery.finish();
     }
-    noted.lock().unwrap().end = Some(end);
+    noted.lock().end = Some(end);
 }
 
 #[derive(Default)]
@@ -205,12 +205,12 @@ impl Viewer {
 
     /// The fields of the interim responses that have arrived.
     pub fn hints(&self) -> Vec<HeaderMap> {
-        self.received.lock().unwrap().hints.clone()
+        self.received.lock().hints.clone()
     }
 
     /// Whether not even the head has arrived.
     pub fn waits(&self) -> bool {
-        self.received.lock().unwrap().head.is_none()
+        self.received.lock().head.is_none()
     }
 
     /// The status.
@@ -228,40 +228,40 @@ impl Viewer {
 
     /// Whether the head is a stored one with a patch.
     pub fn is_patched(&self) -> bool {
-        self.received.lock().unwrap().is_patched
+        self.received.lock().is_patched
     }
 
     /// The status and all fields.
     pub fn head(&self) -> (StatusCode, HeaderMap) {
-        self.received.lock().unwrap().head.clone().expect("no head has arrived")
+        self.received.lock().head.clone().expect("no head has arrived")
     }
 
     /// The content that has arrived so far.
     pub fn so_far(&self) -> String {
-        let received = self.received.lock().unwrap();
+        let received = self.received.lock();
         String::from_utf8(received.chunks.concat()).unwrap()
     }
 
     /// The number of bytes that have arrived so far.
     pub fn bytes_so_far(&self) -> u64 {
-        let received = self.received.lock().unwrap();
+        let received = self.received.lock();
         received.chunks.iter().map(|chunk| chunk.len() as u64).sum()
     }
 
     /// The size of the largest chunk.
     pub fn largest_chunk(&self) -> usize {
-        let received = self.received.lock().unwrap();
+        let received = self.received.lock();
         received.chunks.iter().map(Bytes::len).max().unwrap_or(0)
     }
 
     /// The trailer fields.
     pub fn trailers(&self) -> Option<HeaderMap> {
-        self.received.lock().unwrap().trailers.clone()
+        self.received.lock().trailers.clone()
     }
 
     /// Whether the body has ended, and how.
     pub fn end(&self) -> Option<Result<(), BodyError>> {
-        self.received.lock().unwrap().end.clone()
+        self.received.lock().end.clone()
     }
 
     /// Whether the body broke off.

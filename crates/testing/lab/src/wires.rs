@@ -4,13 +4,14 @@
 //! Faults are queued per node; each affects one exchange.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt, StreamExt, stream};
 use model::{NodeName, Tier};
+use parking_lot::Mutex;
 use ports::{Body, BodyError, BodyStream, Chunk, PeerAnswer, PeerError, RelayFrames};
 use serve::World;
 use wire::exchange::{Answer, Question};
@@ -73,7 +74,7 @@ pub enum Fault {
 impl Wires {
     /// Connects a node.
     pub fn attach(&self, world: Arc<World>) {
-        self.worlds.lock().unwrap().insert(world.name.clone(), world);
+        self.worlds.lock().insert(world.name.clone(), world);
     }
 
     /// The port of the node `from`.
@@ -83,22 +84,22 @@ impl Wires {
 
     /// Makes the next question to `to` without a fault meet `fault`.
     pub fn spoil(&self, to: &str, fault: Fault) {
-        self.faults.lock().unwrap().entry(to.into()).or_default().push_back(fault);
+        self.faults.lock().entry(to.into()).or_default().push_back(fault);
     }
 
     /// Lets the node `from` measure an RTT of `ms` to a node of another region, or to an origin.
     pub fn set_distance(&self, from: &str, to: &str, ms: u64) {
-        self.distances.lock().unwrap().insert((from.into(), to.into()), ms);
+        self.distances.lock().insert((from.into(), to.into()), ms);
     }
 
     fn distance(&self, from: &str, to: &str) -> Option<Duration> {
-        let distances = self.distances.lock().unwrap();
+        let distances = self.distances.lock();
         distances.get(&(from.into(), to.into())).copied().map(Duration::from_millis)
     }
 
     /// All questions so far.
     pub fn asked(&self) -> Vec<Asked> {
-        self.asked.lock().unwrap().clone()
+        self.asked.lock().clone()
     }
 
     /// The nodes that the node `from` asked.
@@ -109,8 +110,8 @@ impl Wires {
 
     fn note(&self, from: &str, to: &NodeName, tier: Tier) -> Option<Fault> {
         let asked = Asked { from: from.into(), to: to.to_string(), tier };
-        self.asked.lock().unwrap().push(asked);
-        self.faults.lock().unwrap().get_mut(to.as_str())?.pop_front()
+        self.asked.lock().push(asked);
+        self.faults.lock().get_mut(to.as_str())?.pop_front()
     }
 }
 
@@ -127,13 +128,13 @@ impl ports::Peers for End {
         message: LimitMessage,
     ) -> BoxFuture<'static, Option<Option<Grant>>> {
         let wires = self.wires.upgrade().filter(|_| !matches!(message, LimitMessage::Budget(..)));
-        let world = wires.map(|wires| wires.worlds.lock().unwrap()[to].clone());
+        let world = wires.map(|wires| wires.worlds.lock()[to].clone());
         async move { Some(serve::receive_limits(&world?, message)) }.boxed()
     }
 
     fn rtt(&self, to: &NodeName) -> Option<Duration> {
         let wires = self.wires.upgrade()?;
-        let worlds = wires.worlds.lock().unwrap();
+        let worlds = wires.worlds.lock();
         let is_near = worlds[&self.from.parse::<NodeName>().unwrap()].region == worlds[to].region;
         is_near.then_some(Duration::from_millis(1)).or(wires.distance(&self.from, to.as_str()))
     }
@@ -142,7 +143,7 @@ impl ports::Peers for End {
         let respond = |wires: Arc<Wires>| {
             let Request { name, body, .. } = &request;
             if *name == ReportLoad::NAME {
-                let world = wires.worlds.lock().unwrap()[to].clone();
+                let world = wires.worlds.lock()[to].clone();
                 let report = codec::decode(body, body.len()).unwrap();
                 return codec::encode(&serve::origin::receive_load(&world, report));
             }
@@ -153,7 +154,7 @@ impl ports::Peers for End {
     }
 
     fn is_relay_open(&self, to: &NodeName) -> bool {
-        self.wires.upgrade().is_some_and(|it| !it.stalled.lock().unwrap().contains(&to.to_string()))
+        self.wires.upgrade().is_some_and(|it| !it.stalled.lock().contains(&to.to_string()))
     }
 
     /// With [`Fault::Broken`], the origin gets the request. A confirmation meets no fault.
@@ -162,10 +163,10 @@ impl ports::Peers for End {
         let Some(wires) = self.wires.upgrade().filter(|_| self.is_relay_open(to)) else {
             return refused();
         };
-        if wires.crashed.lock().unwrap().contains(&to.to_string()) {
+        if wires.crashed.lock().contains(&to.to_string()) {
             return stream::pending().boxed();
         }
-        let world = wires.worlds.lock().unwrap()[to].clone();
+        let world = wires.worlds.lock()[to].clone();
         let fault =
             if request.is_empty() { None } else { wires.note(&self.from, to, Tier::Shield) };
         let frames = serve::relay::answer(world, request);
@@ -183,11 +184,11 @@ impl ports::Peers for End {
         request: transfer::Request,
     ) -> BoxFuture<'static, Option<(transfer::Response, BodyStream)>> {
         let wires = self.wires.upgrade().expect("the lab still stands");
-        wires.transfers.lock().unwrap().push((to.to_string(), request));
-        if wires.stalled.lock().unwrap().contains(&to.to_string()) {
+        wires.transfers.lock().push((to.to_string(), request));
+        if wires.stalled.lock().contains(&to.to_string()) {
             return std::future::pending().boxed();
         }
-        let world = wires.worlds.lock().unwrap()[to].clone();
+        let world = wires.worlds.lock()[to].clone();
         let from = self.from.parse().unwrap();
         Box::pin(async move {
             let (response, body) = serve::transfer::answer(&world, from, request).await;
@@ -204,13 +205,13 @@ impl ports::Peers for End {
         interim: Option<ports::Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let wires = self.wires.upgrade().expect("the lab still stands");
-        wires.timeouts.lock().unwrap().push(timeout);
+        wires.timeouts.lock().push(timeout);
         let fault = wires.note(&self.from, to, question.tier);
-        let world = wires.worlds.lock().unwrap()[to].clone();
+        let world = wires.worlds.lock()[to].clone();
         let question = Question::decode(&question.encode()).unwrap();
         let from: NodeName = self.from.parse().unwrap();
-        let is_far = wires.worlds.lock().unwrap()[&from].region != world.region;
-        let delay = world.host.sleep(*wires.rtt.lock().unwrap() * u32::from(is_far));
+        let is_far = wires.worlds.lock()[&from].region != world.region;
+        let delay = world.host.sleep(*wires.rtt.lock() * u32::from(is_far));
         async move {
             delay.await;
             let cut = match fault {

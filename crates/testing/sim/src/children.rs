@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::thread;
 
+use parking_lot::Mutex;
 use sim::{Level, Mutant, Profile, Promise, Setup};
 
 use crate::progress::Progress;
@@ -154,12 +154,12 @@ pub(crate) fn each<T: Sync, R: Send>(
             let number = next.fetch_add(1, Ordering::Relaxed);
             let Some(item) = items.get(number) else { return };
             let result = work(item);
-            done.lock().unwrap_or_else(PoisonError::into_inner).insert(number, result);
+            done.lock().insert(number, result);
         }
     };
     let workers = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| (0..workers).for_each(|_| drop(scope.spawn(worker))));
-    let done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let done = done.into_inner();
     done.into_values().collect()
 }
 

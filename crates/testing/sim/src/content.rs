@@ -5,11 +5,11 @@
 //! are empty.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use model::{Attributes, DistributionName, Host, Path, Secret, Tag, Tags};
+use parking_lot::Mutex;
 
 use crate::dice::Dice;
 use crate::scenario::Level;
@@ -201,7 +201,7 @@ impl Site {
 
     /// The body of `edition`.
     pub(crate) fn body(&self, edition: Edition) -> Bytes {
-        let mut made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut made = self.made.lock();
         let page = &self.pages[edition.page];
         made.entry(edition).or_insert_with(|| write_body(edition, page)).clone()
     }

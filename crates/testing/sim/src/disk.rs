@@ -3,12 +3,11 @@
 //! It replaces the log on the disk of a real node outside the Raft group. It may lose the entries
 //! since its last sync.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use bytes::Bytes;
 use follow::{ApplyError, Replica, Shelf};
 use futures_util::future::BoxFuture;
 use model::LogPosition;
+use parking_lot::{Mutex, MutexGuard};
 
 /// One node's disk.
 #[derive(Default)]
@@ -36,7 +35,7 @@ impl Content {
 
 impl Disk {
     fn lock(&self) -> MutexGuard<'_, Content> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Applies the content to the replica of a new process.

@@ -9,12 +9,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, poll_fn};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
@@ -110,7 +111,7 @@ struct Inner {
 
 impl Task {
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.lock()
     }
 }
 
@@ -145,7 +146,7 @@ impl Clock {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock()
     }
 
     /// The time since the start of the run.
@@ -277,7 +278,7 @@ impl Clock {
                 clock.0.ended.notify_one();
             }),
         );
-        let runtime = self.0.runtime.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let runtime = self.0.runtime.lock().take();
         let Some(runtime) = runtime else { return Err(Stuck::Quiet) };
         let left = budget.time + Duration::from_millis(1);
         let verdict = runtime.block_on(async {
@@ -390,7 +391,7 @@ mod tests {
     /// Writes a word into the log after so many seconds.
     async fn say(clock: Clock, log: Log, after: u64, word: &'static str) {
         clock.sleep(secs(after)).await;
-        log.lock().unwrap().push((clock.now().as_secs(), word));
+        log.lock().push((clock.now().as_secs(), word));
     }
 
     #[test]
@@ -400,7 +401,7 @@ mod tests {
             clock.spawn(Owner::WORLD, say(clock.clone(), log.clone(), after, word));
         }
         clock.run(clock.sleep(secs(3_000)), Order::Fifo, BUDGET).unwrap();
-        let said = log.lock().unwrap().clone();
+        let said = log.lock().clone();
         assert_eq!(said, [(60, "sooner"), (1_800, "later"), (1_800, "after it")]);
     }
 
@@ -416,7 +417,7 @@ mod tests {
             killer.sleep(secs(9)).await;
         };
         clock.run(main, Order::Fifo, BUDGET).unwrap();
-        assert_eq!(*log.lock().unwrap(), [(5, "spared")]);
+        assert_eq!(*log.lock(), [(5, "spared")]);
     }
 
     #[test]
@@ -433,7 +434,7 @@ mod tests {
             stopper.sleep(secs(1)).await;
         };
         clock.run(main, Order::Fifo, BUDGET).unwrap();
-        assert_eq!(*log.lock().unwrap(), [(5, "not"), (10, "stopped")]);
+        assert_eq!(*log.lock(), [(5, "not"), (10, "stopped")]);
     }
 
     #[test]

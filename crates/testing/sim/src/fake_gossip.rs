@@ -6,12 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use follow::{Group, Peer, Replica};
 use model::{LogPosition, Member, NodeName};
+use parking_lot::{Mutex, MutexGuard};
 use placement::{View, Weights};
 use ports::Mesh;
 
@@ -83,11 +84,11 @@ impl FakeGossip {
     }
 
     fn beliefs(&self) -> MutexGuard<'_, Vec<Vec<Belief>>> {
-        self.beliefs.lock().unwrap_or_else(PoisonError::into_inner)
+        self.beliefs.lock()
     }
 
     fn seen(&self) -> MutexGuard<'_, BTreeMap<usize, Seen>> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+        self.seen.lock()
     }
 
     /// Adds a new process of `node`. As with real gossip, it knows the roster that it has stored,
@@ -166,7 +167,7 @@ impl FakeGossip {
 
     fn view(&self, replica: &Replica) -> Arc<View> {
         let state = replica.state();
-        let mut views = self.views.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut views = self.views.lock();
         let build = |(version, drained): &ViewKey| {
             let weights = Weights { drained: drained.clone(), ..Weights::default() };
             Arc::new(View::weighted(*version, state.roster().cloned(), weights))

@@ -8,7 +8,7 @@
 mod recovery;
 mod voter;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -16,6 +16,7 @@ use follow::{ProposeError, Replica, Signal};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use model::LogPosition;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::dice::Dice;
 use crate::executor::Owner;
@@ -47,11 +48,11 @@ struct Round(Mutex<usize>);
 
 impl Round {
     fn agreed(&self) -> usize {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock()
     }
 
     fn agree(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) += 1;
+        *self.0.lock() += 1;
     }
 }
 
@@ -69,7 +70,7 @@ impl FakeRaft {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Voter>> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner)
+        self.all.lock()
     }
 
     /// The voters.
@@ -121,7 +122,7 @@ impl FakeRaft {
                 continue;
             }
             let patience = {
-                let mut dice = self.dice.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut dice = self.dice.lock();
                 dice.millis(ELECTION_MS)
             };
             self.setting.clock.sleep_until(heard_at + patience).await;

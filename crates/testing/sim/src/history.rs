@@ -13,13 +13,14 @@ pub(crate) mod voters;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use control::{CommandId, State};
 use follow::{Receipt, SubmitError};
 use model::{DistributionName, Effect, Host, Level, LogPosition, Scope};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::executor::Owner;
 
@@ -441,7 +442,7 @@ pub(crate) struct History(Mutex<Records>);
 impl History {
     /// The records.
     pub(crate) fn write(&self) -> MutexGuard<'_, Records> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Takes the complete records.

@@ -4,12 +4,13 @@
 //! all share one wall clock. While a node sleeps its clock continues, but its timers do not, like
 //! `CLOCK_BOOTTIME` and tokio. Nothing here uses the time of the real machine.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::{Moment, NodeName};
+use parking_lot::Mutex;
 use ports::Account;
 use wire::exchange::Sample;
 
@@ -22,7 +23,7 @@ pub(crate) const WALL_START: Duration = Duration::from_secs(1_800_000_000);
 
 /// A random number from the seed.
 pub(crate) fn roll(dice: &Mutex<Dice>) -> u128 {
-    let mut dice = dice.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut dice = dice.lock();
     u128::from(dice.roll()) << 64 | u128::from(dice.roll())
 }
 
@@ -71,7 +72,7 @@ impl Host {
     fn moment(&self) -> Moment {
         let slept = match self.machine.counts {
             Counts::Always => Duration::ZERO,
-            Counts::Awake => *self.slept.lock().unwrap_or_else(PoisonError::into_inner),
+            Counts::Awake => *self.slept.lock(),
         };
         let passed = self.clock.now().saturating_sub(slept);
         Moment::at(passed.mul_f64(self.machine.rate) + self.machine.up_for)
@@ -79,7 +80,7 @@ impl Host {
 
     /// Notes that its node has slept for `time`, which delays its timers by as much.
     pub(crate) fn wake_up(&self, time: Duration) {
-        *self.slept.lock().unwrap_or_else(PoisonError::into_inner) += time;
+        *self.slept.lock() += time;
     }
 }
 
@@ -117,7 +118,7 @@ impl follow::Host for Host {
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         let (clock, slept) = (self.clock.clone(), self.slept.clone());
-        let slept = move || *slept.lock().unwrap_or_else(PoisonError::into_inner);
+        let slept = move || *slept.lock();
         let deadline = clock.now().saturating_sub(slept()) + time.div_f64(self.machine.rate);
         async move {
             while clock.now().saturating_sub(slept()) < deadline {

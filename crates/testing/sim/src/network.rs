@@ -14,12 +14,13 @@ mod datagrams;
 mod machines;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use adapters::RaftGroup;
 use membership::{Gossip, Neighbours};
 use model::{Instance, NodeName};
+use parking_lot::{Mutex, MutexGuard};
 use ports::Members;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -174,7 +175,7 @@ impl Network {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// The counter for messages.
@@ -447,7 +448,7 @@ mod tests {
                     None => "end".to_owned(),
                 };
                 let last = matches!(word.as_str(), "broken" | "end");
-                log.lock().unwrap().push((clock.now().as_millis() as u64 / 500, word));
+                log.lock().push((clock.now().as_millis() as u64 / 500, word));
                 if last {
                     break;
                 }
@@ -455,7 +456,7 @@ mod tests {
         };
         let budget = Budget { steps: 1_000, time: Duration::from_secs(60) };
         setting.clock.run(main, Order::Fifo, budget).unwrap();
-        Arc::into_inner(heard).unwrap().into_inner().unwrap()
+        Arc::into_inner(heard).unwrap().into_inner()
     }
 
     fn words(heard: &[(u64, String)]) -> Vec<(u64, &str)> {

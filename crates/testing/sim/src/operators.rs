@@ -7,8 +7,8 @@
 mod distributions;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,6 +19,7 @@ use model::{
     Attributes, CertificateChoice, Distribution, DistributionName, Effect, Glob, Invalidation,
     Level, Member, Path, Scope, ViewerCertificate,
 };
+use parking_lot::Mutex;
 use wire::codec;
 use wire::log::Entry;
 
@@ -176,7 +177,7 @@ pub(crate) struct Answered(Arc<Mutex<Option<Duration>>>);
 impl Answered {
     /// The time at which it was reported as fenced, if it was.
     pub(crate) fn at(&self) -> Option<Duration> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock()
     }
 }
 
@@ -206,7 +207,7 @@ pub(crate) fn fence(stage: &Arc<Stage>, node: usize, id: CommandId, command: Com
         let level = heard.and_then(Result::ok).map(|receipt| receipt.progressed.level);
         if level == Some(Level::Fenced) {
             let now = stage.setting.now();
-            *written.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
+            *written.lock() = Some(now);
         }
     });
     Answered(answered)
@@ -229,11 +230,11 @@ async fn send(stage: &Arc<Stage>, node: usize, order: Order) -> Option<Heard> {
     stage.setting.clock.spawn(process.owner, async move {
         let Order { id, command, level } = order;
         let heard = follow::submit(&follow, id, command, level, patience).await;
-        *answer.1.lock().unwrap_or_else(PoisonError::into_inner) = Some(heard);
+        *answer.1.lock() = Some(heard);
         answer.0.notify();
     });
     let (signal, heard) = &*answered;
-    let heard = signal.until(|| heard.lock().unwrap_or_else(PoisonError::into_inner).take());
+    let heard = signal.until(|| heard.lock().take());
     let gone = std::pin::pin!(gone(stage, node, process.owner));
     let heard = match select(heard, gone).await {
         Either::Left((heard, _)) => heard,

@@ -4,7 +4,7 @@
 //! Each step of the work is recorded, so that a checker can tell whether two edges ever worked on
 //! the order for one host at the same time.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::Command;
@@ -17,6 +17,7 @@ use model::{
     Certificate, CertificateAuthority, CertificateOrigin, Host, LogPosition, Member, PublicKey,
     Sealed, SignedKey,
 };
+use parking_lot::Mutex;
 
 use crate::dice::Dice;
 use crate::executor::Owner;
@@ -78,7 +79,7 @@ pub(crate) struct Client {
 
 impl Client {
     fn fork(&self) -> Dice {
-        self.dice.lock().unwrap_or_else(PoisonError::into_inner).fork()
+        self.dice.lock().fork()
     }
 }
 

@@ -8,7 +8,7 @@ mod presence;
 pub(crate) mod staged;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
@@ -22,6 +22,7 @@ use http::header::{
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use model::Origin as Address;
 use model::limits::origins::WHOLE_BODY_BYTES_MAX;
+use parking_lot::{Mutex, MutexGuard};
 use ports::{Body, BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
 
 use crate::content::{Edition, Framing, Front, Keeping, VARIANTS, Validator, Variance};
@@ -98,7 +99,7 @@ impl Origin {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// The present version of `page`.

@@ -4,8 +4,9 @@
 //! few seconds, and one as soon as a run fails.
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use crate::children::{Counts, Errand, News};
 
@@ -55,7 +56,7 @@ impl Progress {
 
     /// Counts a run that finished `elapsed` after the start, and returns what to print.
     fn count(&self, errand: &Errand, news: &News, elapsed: Duration) -> Option<String> {
-        let mut so_far = self.so_far.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut so_far = self.so_far.lock();
         so_far.done += 1;
         so_far.failed += usize::from(!news.good);
         so_far.counts.add(news.counts);

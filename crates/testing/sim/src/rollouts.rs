@@ -6,7 +6,7 @@
 mod review;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::rollouts::{Step, Target};
@@ -14,6 +14,7 @@ use control::{Change, Command, State};
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::rollout::{Plan, Signal, Stage as Audience};
 use model::{Effect, Invalidation, Scope, Viewer};
+use parking_lot::Mutex;
 use ports::{Body, Scheme};
 use serve::Request;
 
@@ -109,7 +110,7 @@ async fn purge(stage: Arc<Stage>, purges: Purges, mut rng: Dice, until: Duration
         let all = Invalidation { distribution, scopes, effect: Effect::Hard };
         let node = rng.below(stage.setting.scenario.members.len());
         let answered = operators::fence(&stage, node, stage.new_id(), Command::Invalidate(all));
-        purges.lock().unwrap_or_else(PoisonError::into_inner).push((content, answered));
+        purges.lock().push((content, answered));
     }
 }
 
@@ -119,7 +120,7 @@ async fn view(stage: Arc<Stage>, purges: Purges, mut rng: Dice, until: Duration)
         let edges = stage.ready(stage.setting.scenario.edges());
         let Some(node) = (!edges.is_empty()).then(|| *rng.pick(&edges)) else { continue };
         let Some(process) = stage.process(node).filter(Process::is_open) else { continue };
-        let purges = purges.lock().unwrap_or_else(PoisonError::into_inner);
+        let purges = purges.lock();
         let fenced = purges.iter().rfind(|(_, it)| it.at().is_some()).map_or(0, |(it, _)| *it);
         let owner = process.owner;
         let mut request = request(&mut rng);

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::{fmt, fs};
 
+use parking_lot::Mutex;
 use sim::{Level, Mutant, Setup, Situation};
 
 use crate::children::{self, Errand, News};
@@ -165,14 +166,8 @@ struct Runs(Mutex<BTreeMap<Errand, Arc<Mutex<Option<News>>>>>);
 
 impl Runs {
     fn get(&self, errand: Errand) -> io::Result<News> {
-        let slot = self
-            .0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .entry(errand)
-            .or_default()
-            .clone();
-        let mut slot = slot.lock().unwrap_or_else(PoisonError::into_inner);
+        let slot = self.0.lock().entry(errand).or_default().clone();
+        let mut slot = slot.lock();
         let news = slot.take().map_or_else(|| errand.run(), Ok)?;
         Ok(slot.insert(news).clone())
     }

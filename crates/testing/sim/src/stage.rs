@@ -14,8 +14,8 @@ mod sweep;
 mod under;
 mod voters;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use adapters::{CachePort, Node, RaftGroup};
@@ -27,6 +27,7 @@ use lab::{MemoryStore, NodeParts};
 use membership::Neighbours;
 use model::Tier;
 use model::limits::{OBJECT_BYTES_MAX, SILENCE};
+use parking_lot::{Mutex, MutexGuard};
 use serve::World;
 
 use crate::content::DISTRIBUTIONS;
@@ -160,7 +161,7 @@ impl Stage {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Option<Process>>> {
-        self.processes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.processes.lock()
     }
 
     /// The process of `node`, if one runs.
@@ -355,7 +356,7 @@ impl Stage {
         let disks = &self.disks[node];
         let mut raft = disks.raft();
         if process.real.is_some() {
-            raft.crash(self.dice.lock().unwrap_or_else(PoisonError::into_inner).below(3));
+            raft.crash(self.dice.lock().below(3));
             *disks.last_state() = Some(process.follow.replica.state().clone());
         }
         if let Some(older) = disks.relapse().take() {
@@ -365,7 +366,7 @@ impl Stage {
         if let Some(fakes) = &self.fakes {
             fakes.leave(node);
         }
-        let mut dice = self.dice.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut dice = self.dice.lock();
         match self.setting.scenario.shelves {
             Shelves::Torn if dice.chance(60) => disks.shelf.tear(dice.within(1..=3)),
             Shelves::Torn | Shelves::Whole => {}

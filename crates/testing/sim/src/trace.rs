@@ -4,9 +4,9 @@
 //! event, with its time. Nothing here reads a clock; the caller passes the time.
 
 use std::fmt::{self, Write};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Whether a run keeps its events as text.
@@ -43,13 +43,9 @@ impl Trace {
         Trace { keep, inner: Mutex::new(inner) }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Records an event with a description.
     pub(crate) fn note(&self, now: Duration, event: fmt::Arguments<'_>) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let Inner { hash, line, lines, .. } = &mut *inner;
         line.clear();
         let written = write!(line, "{:10.3} ms  {event}", now.as_secs_f64() * 1e3);
@@ -62,7 +58,7 @@ impl Trace {
 
     /// Records a step without a description.
     pub(crate) fn step(&self, now: Duration, what: u64) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.last = now;
         inner.hash.update(&now.as_nanos().to_le_bytes());
         inner.hash.update(&what.to_le_bytes());
@@ -70,12 +66,12 @@ impl Trace {
 
     /// The time of the last step.
     pub(crate) fn last(&self) -> Duration {
-        self.lock().last
+        self.inner.lock().last
     }
 
     /// The hash so far, and the lines if they are kept.
     pub(crate) fn close(&self) -> (u64, Vec<String>) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         (inner.hash.digest(), std::mem::take(&mut inner.lines))
     }
 }

@@ -8,11 +8,12 @@
 
 mod figures;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::{CommandId, PurgeStatus};
 use model::{Attributes, Glob, LogPosition, Path, Scope};
+use parking_lot::Mutex;
 
 pub use figures::{CutOff, Figures, Measured, percentile};
 
@@ -132,10 +133,10 @@ where
     let (written, play) = (figures.clone(), play(stage, dice));
     let play = async move {
         let figures = play.await;
-        *written.lock().unwrap_or_else(PoisonError::into_inner) = figures;
+        *written.lock() = figures;
     };
     setting.clock.run(play, Order::Fifo, budget)?;
-    Ok(std::mem::take(&mut *figures.lock().unwrap_or_else(PoisonError::into_inner)))
+    Ok(std::mem::take(&mut *figures.lock()))
 }
 
 async fn play(stage: Arc<Stage>, mut dice: Dice) -> Figures {

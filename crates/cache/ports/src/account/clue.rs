@@ -1,13 +1,14 @@
 //! What is remembered of a request for advice on settings: the parts of its cache key, and what the
 //! response was. Only requests for some URLs have it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::StatusCode;
 use model::CacheKey;
 use model::evidence::{KeyPart, ShelfLife};
+use parking_lot::Mutex;
 
 use crate::account::Account;
 
@@ -52,17 +53,17 @@ pub struct Reading(Mutex<blake3::Hasher>);
 impl Reading {
     /// Adds the next piece.
     pub fn add(&self, piece: &Bytes) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).update(piece);
+        self.0.lock().update(piece);
     }
 
     /// How many bytes it has got.
     pub fn bytes(&self) -> u64 {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).count()
+        self.0.lock().count()
     }
 
     /// The hash of all pieces so far.
     pub fn hash(&self) -> [u8; 32] {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).finalize().into()
+        self.0.lock().finalize().into()
     }
 }
 

@@ -1,9 +1,10 @@
 //! What each step did with a request. Only `explain`, `trace` and rehearsals ask for it.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use model::Path;
 use model::explanation::{MatchedRule, Step};
+use parking_lot::Mutex;
 
 /// The states that were entered, in words. A fill outlives its request, so this is shared.
 pub type StateLog = Arc<Mutex<Vec<String>>>;
@@ -49,7 +50,7 @@ impl Record {
             ("fill", &self.fill_states),
         ];
         let steps = logs.into_iter().filter_map(|(name, log)| {
-            let effect = log.as_ref()?.lock().ok()?.join(" → ");
+            let effect = log.as_ref()?.lock().join(" → ");
             (!effect.is_empty()).then(|| Step { step: name.to_owned(), effect })
         });
         if let Some(at) = self.steps.iter().position(|it| it.step == "decision") {

@@ -7,12 +7,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use caching::Part;
 use futures_channel::oneshot;
 use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
 use model::{CacheKey, Tier};
+use parking_lot::{Mutex, MutexGuard};
 use ports::BodyStream;
 
 use crate::buffer::FillBuffer;
@@ -35,7 +36,7 @@ impl Downloads {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<DownloadKey, Weak<Download>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -125,7 +126,7 @@ impl Download {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 
     /// Whether a reader who begins with slice `number` gains anything from it.

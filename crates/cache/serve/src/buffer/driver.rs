@@ -2,11 +2,12 @@
 //! no task. It is spawned then, or as soon as another request joins or the leader leaves.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::Context;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use ports::Host;
 
 /// A fill that has no task yet.
@@ -17,24 +18,20 @@ type Unspawned = (Arc<dyn Host>, BoxFuture<'static, ()>);
 
 impl Driver {
     pub(crate) fn set(&self, host: Arc<dyn Host>, fill: BoxFuture<'static, ()>) {
-        *self.lock() = Some((host, fill));
+        *self.0.lock() = Some((host, fill));
     }
 
     /// A request that joins meanwhile finds nothing to spawn, so the leader counts readers after this.
     pub(super) fn poll(&self, context: &mut Context<'_>) {
-        let Some((host, mut fill)) = self.lock().take() else { return };
+        let Some((host, mut fill)) = self.0.lock().take() else { return };
         if fill.poll_unpin(context).is_pending() {
             self.set(host, fill);
         }
     }
 
     pub(super) fn spawn(&self) {
-        let Some((host, fill)) = self.lock().take() else { return };
+        let Some((host, fill)) = self.0.lock().take() else { return };
         host.spawn(fill);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Unspawned>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

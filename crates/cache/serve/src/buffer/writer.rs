@@ -1,13 +1,14 @@
 //! The writer of a fill: each fill has one, owned by its `FillTask`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 use bytes::Bytes;
 use futures_util::future::poll_fn;
 use model::limits::FILL_WINDOW_BYTES;
 use model::{Moment, RequestHeaders};
+use parking_lot::Mutex;
 use ports::BodyError;
 use wire::exchange::Failure;
 

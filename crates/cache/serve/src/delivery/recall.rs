@@ -1,13 +1,14 @@
 //! Registers a response while it is sent, and tells when a purge or an expired proof stops it.
 
 use std::mem;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
 use model::position::Watermark;
 use model::{Attributes, Moment, Tags};
+use parking_lot::{Mutex, MutexGuard};
 use ports::entry::proof::Proof;
 
 use crate::cache::gate::ServePermit;
@@ -47,7 +48,7 @@ impl Parts {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Recall>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -155,7 +156,7 @@ impl Watch {
 
     pub(crate) fn time(&self) -> Time {
         let Boarded { world, flight, time, .. } = &*self.boarded;
-        let mut time = time.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut time = time.lock();
         let (runs_from, vouched_until) = &mut *time;
         if world.host.now() <= *vouched_until {
             return Time::Enough;
@@ -177,6 +178,6 @@ impl Watch {
     }
 
     pub(crate) fn revalidate(&self, time: (Proof, Moment)) {
-        *self.boarded.time.lock().unwrap_or_else(PoisonError::into_inner) = time;
+        *self.boarded.time.lock() = time;
     }
 }

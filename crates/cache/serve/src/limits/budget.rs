@@ -4,18 +4,18 @@
 //! One node owns the budget, and grants each request. While much is left, a node sends a few
 //! requests without waiting for that. If the owner does not answer, each node has an equal part.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use flow::origin_budget::Class;
 use futures_util::FutureExt;
 use model::limits::rules::ORIGIN_BUDGET_WAIT;
 use model::{DistributionName, Moment, NodeName};
+use parking_lot::Mutex;
 use ports::OriginError;
 use wire::limits::{Claim, Grant, LimitMessage};
 
 use crate::world::World;
-use crate::world::health::lock;
 use crate::world::limiter::Budget;
 
 /// Claims that may always wait for the owner, however small the budget is.
@@ -32,7 +32,7 @@ pub(crate) async fn take(
     let nodes = mesh.view.members().len().max(1) as u32;
     let owner = super::owner(world, &mesh, site.as_str().as_bytes());
     let wait = match owner.filter(|owner| **owner != world.name) {
-        None => lock(&budget).whole.take(interval(rate), class(claim), world.host.now()),
+        None => budget.lock().whole.take(interval(rate), class(claim), world.host.now()),
         Some(owner) => {
             let (claim, open) = OpenClaim::begin(&budget, claim, (rate, nodes), world.host.now())?;
             let asked = ask(world, owner, (site, claim), open);
@@ -41,7 +41,7 @@ pub(crate) async fn take(
                 return Ok(());
             }
             let alone =
-                || lock(&budget).part.take(interval(rate) * nodes, class(claim), world.host.now());
+                || budget.lock().part.take(interval(rate) * nodes, class(claim), world.host.now());
             asked.await.unwrap_or_else(alone)
         }
     };
@@ -56,7 +56,7 @@ pub(crate) async fn take(
 pub(super) fn grant(world: &World, site: &DistributionName, claim: Claim) -> Option<Grant> {
     let rate = world.ledger.state().distribution(site)?.origin_budget?.requests_per_second;
     let (budget, now) = (budget_of(world, site), world.host.now());
-    let whole = &mut lock(&budget).whole;
+    let whole = &mut budget.lock().whole;
     Some(Grant { wait: whole.take(interval(rate), class(claim), now), is_calm: whole.is_calm(now) })
 }
 
@@ -71,7 +71,7 @@ impl OpenClaim {
         (rate, nodes): (u32, u32),
         now: Moment,
     ) -> Result<(Claim, OpenClaim), OriginError> {
-        let mut budget = lock(shared);
+        let mut budget = shared.lock();
         let seconds = if claim == Claim::Unknown { 1 } else { ORIGIN_BUDGET_WAIT.as_secs() as u32 };
         let is_closed = claim == Claim::Unknown && now < budget.closed_until;
         if is_closed || budget.claims >= rate.max(CLAIMS_MIN) * seconds {
@@ -86,7 +86,7 @@ impl OpenClaim {
 
 impl Drop for OpenClaim {
     fn drop(&mut self) {
-        lock(&self.0).claims -= 1;
+        self.0.lock().claims -= 1;
     }
 }
 
@@ -100,7 +100,7 @@ fn ask(
     let host = world.host.clone();
     sent.map(move |answer| {
         let (grant, open) = (answer.flatten(), open);
-        let mut budget = lock(&open.0);
+        let mut budget = open.0.lock();
         budget.is_busy = grant.is_none_or(|grant| !grant.is_calm);
         let wait = grant?.wait;
         let (Ok(closed_for) | Err(closed_for)) = wait;
@@ -110,7 +110,7 @@ fn ask(
 }
 
 fn budget_of(world: &World, site: &DistributionName) -> Arc<Mutex<Budget>> {
-    let mut budgets = lock(&world.limiter.budgets);
+    let mut budgets = world.limiter.budgets.lock();
     if !budgets.contains_key(site) {
         let state = world.ledger.state();
         budgets.retain(|name, _| state.distribution(name).is_some());

@@ -17,7 +17,6 @@ use ports::Mesh;
 use wire::limits::{Counted, Due, LimitMessage, Refused};
 
 use crate::world::World;
-use crate::world::health::lock;
 
 /// How long a message is assumed to take until that is measured. A time that is too long ends a
 /// refusal early; one that is too short would refuse a client below its limit.
@@ -27,7 +26,7 @@ const LATE_MAX: Duration = Duration::from_millis(1_500);
 
 /// Has a counted request reported.
 pub(super) fn queue(world: &Arc<World>, key: Key, limit: Limit, at: Moment) {
-    let mut counted = lock(&world.limiter.counted);
+    let mut counted = world.limiter.counted.lock();
     if counted.is_empty() {
         later(world, RATE_REPORT_DELAY, send_counted);
     }
@@ -47,7 +46,7 @@ pub(super) fn add_up(world: &Arc<World>, due: Due, reported: Vec<Counted>) {
             ages_ms.into_iter().map(|age| counters.count(key, limit, duration(age) + late, now));
         let Some(until) = untils.max().flatten() else { continue };
         drop(counters);
-        let mut refused = lock(&world.limiter.refused);
+        let mut refused = world.limiter.refused.lock();
         if refused.is_empty() {
             later(world, RATE_REFUSAL_DELAY, send_refused);
         }
@@ -71,7 +70,7 @@ pub(super) fn refuse(world: &World, due: Due, refused: &[Refused]) {
 }
 
 fn send_counted(world: &Arc<World>) {
-    let (counted, mesh) = (mem::take(&mut *lock(&world.limiter.counted)), world.members.mesh());
+    let (counted, mesh) = (mem::take(&mut *world.limiter.counted.lock()), world.members.mesh());
     if edges(&mesh).nth(1).is_none() {
         return;
     }
@@ -101,7 +100,7 @@ fn send_counted(world: &Arc<World>) {
 }
 
 fn send_refused(world: &Arc<World>) {
-    let (refused, mesh) = (mem::take(&mut *lock(&world.limiter.refused)), world.members.mesh());
+    let (refused, mesh) = (mem::take(&mut *world.limiter.refused.lock()), world.members.mesh());
     // An edge that this node takes for dead may still serve the client.
     for Member { name, .. } in edges(&mesh) {
         let arrival = world.host.now().plus(delay(world, name));
@@ -124,7 +123,7 @@ fn send(world: &Arc<World>, to: &NodeName, message: LimitMessage) {
     let (own, to) = (world.clone(), to.clone());
     let measure = async move {
         if sent.await.is_some() {
-            let (mesh, mut delays) = (own.members.mesh(), lock(&own.limiter.delays));
+            let (mesh, mut delays) = (own.members.mesh(), own.limiter.delays.lock());
             if delays.insert(to, own.host.now().since(began) / 2).is_none() {
                 delays.retain(|name, _| mesh.view.seat_of(name).is_some());
             }
@@ -141,7 +140,7 @@ fn later(world: &Arc<World>, delay: Duration, task: fn(&Arc<World>)) {
 fn delay(world: &World, to: &NodeName) -> Duration {
     match *to == world.name {
         true => Duration::ZERO,
-        false => lock(&world.limiter.delays).get(to).copied().unwrap_or(DELAY_UNKNOWN),
+        false => world.limiter.delays.lock().get(to).copied().unwrap_or(DELAY_UNKNOWN),
     }
 }
 

@@ -15,7 +15,6 @@ use wire::origins::{OriginAddress, ReportLoad};
 use crate::origin::shields;
 use crate::world::World;
 use crate::world::health::adaptive::KindLimit;
-use crate::world::health::lock;
 
 /// A load that has not changed is reported once in so many intervals.
 const UNCHANGED_INTERVALS: u32 = 5;
@@ -29,7 +28,7 @@ pub fn receive_load(world: &World, report: ReportLoad) -> Option<Option<u32>> {
     let health = world.health.of(&address.site, origin, address.tls);
     let (oldest_ms, ended_ms) = (report.oldest_ms, report.ended_ms);
     let load = Load { clock_ms, pending, waiting, oldest_ms, ended_ms };
-    let share = lock(&health.adaptive.of(is_pages).mesh).report(world.host.now(), &node, &load)?;
+    let share = health.adaptive.of(is_pages).mesh.lock().report(world.host.now(), &node, &load)?;
     Some(match share {
         Share::NoLimit => None,
         Share::Of(share) => Some(share),

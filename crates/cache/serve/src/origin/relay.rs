@@ -23,7 +23,7 @@ use wire::relay::{RelayFailure, RelayFrame, RelayHead, RelayRequest};
 
 use crate::origin::unsent;
 use crate::world::World;
-use crate::world::health::{OriginHealth, lock};
+use crate::world::health::OriginHealth;
 
 /// The start of a body whose time counts as the link's: as much as a page has.
 const TIMED_BYTES: u64 = 128 * 1024;
@@ -82,7 +82,7 @@ impl Relay {
                 Err(RelayError::Lost(error)) if !self.may_repeat => Some(error),
                 Err(RelayError::Lost(_) | RelayError::NotSent | RelayError::Unconnected(_)) => None,
             };
-            lock(&self.health.ways).note_failed(world.host.now());
+            self.health.ways.lock().note_failed(world.host.now());
             if let Some(error) = error {
                 return Some(Err(error));
             }
@@ -148,7 +148,7 @@ impl Relay {
             .get(CONTENT_TYPE)
             .is_some_and(|it| it.as_bytes().starts_with(b"text/event-stream"));
         if is_stream || body_bytes.is_some_and(|bytes| bytes >= LONG_BYTES) {
-            lock(&self.health.ways).note_long(world.host.now(), self.paths);
+            self.health.ways.lock().note_long(world.host.now(), self.paths);
         }
         let reader = BodyReader {
             frames,
@@ -262,7 +262,7 @@ impl BodyReader {
 impl Drop for BodyReader {
     fn drop(&mut self) {
         let now = self.host.now();
-        let mut ways = lock(&self.health.ways);
+        let mut ways = self.health.ways.lock();
         ways.note_link_time(self.link_time);
         if self.bytes >= LONG_BYTES || now.since(self.began) >= LONG_TIME {
             ways.note_long(now, self.paths);

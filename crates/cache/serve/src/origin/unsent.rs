@@ -1,13 +1,13 @@
 //! Gets a request that must not be repeated back, if no origin has got any of it.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use model::limits::origins::REPLAY_BYTES_MAX;
+use parking_lot::Mutex;
 use ports::{Body, BodyError, BodyStream, Chunk, OriginError};
 
 use crate::origin::outgoing::Outgoing;
-use crate::world::health::lock;
 
 /// A stream that belongs to whoever reads it first.
 type Unread = Arc<Mutex<Option<BodyStream>>>;
@@ -69,7 +69,7 @@ fn share(stream: &mut BodyStream) -> Unread {
     let shared = unread.clone();
     let closed = || stream::iter([Err(BodyError::Closed)]).boxed();
     *stream =
-        stream::once(async move { lock(&shared).take().unwrap_or_else(closed) }).flatten().boxed();
+        stream::once(async move { shared.lock().take().unwrap_or_else(closed) }).flatten().boxed();
     unread
 }
 
@@ -78,10 +78,10 @@ impl Spare {
     pub(super) fn after(self, error: &OriginError) -> Option<Outgoing> {
         let mut outgoing = was_not_sent(error).then_some(self.outgoing)?;
         if let Some((unread, bytes)) = self.body {
-            outgoing.body = Body::Stream { stream: lock(&unread).take()?, bytes };
+            outgoing.body = Body::Stream { stream: unread.lock().take()?, bytes };
         }
         if let Some(unread) = self.websocket {
-            outgoing.websocket = Some(lock(&unread).take()?);
+            outgoing.websocket = Some(unread.lock().take()?);
         }
         Some(outgoing)
     }

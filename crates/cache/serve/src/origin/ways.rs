@@ -18,8 +18,8 @@ use crate::origin::outgoing::Outgoing;
 use crate::origin::relay::Relay;
 use crate::origin::shields;
 use crate::world::World;
+use crate::world::health::OriginHealth;
 use crate::world::health::adaptive::extension;
-use crate::world::health::{OriginHealth, lock};
 
 /// The relay for `outgoing`; `None` if this node sends it itself. `has_share` is of `requests_max`.
 pub(super) fn choose(
@@ -42,7 +42,7 @@ pub(super) fn choose(
         is_indirect: !origin.via.is_empty(),
         keepalive: origin.keepalive_timeout(),
     };
-    let mut ways = lock(&health.ways);
+    let mut ways = health.ways.lock();
     if authenticates_connection(outgoing.headers.base()) {
         ways.note_login(now);
     }
@@ -161,7 +161,7 @@ impl Survey {
                 break Some((link, all));
             }
         };
-        lock(&health.ways).note_measured(self.host.now(), self.relay, result);
+        health.ways.lock().note_measured(self.host.now(), self.relay, result);
     }
 
     /// The RTT to the relay, and those to the origin.

@@ -1,10 +1,10 @@
 //! Measures the delays that are a peer's own: neither its distance, nor an origin or a viewer.
 
 use std::mem;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::limits::{ADMISSION_DELAY, CHUNK_BYTES_MAX};
+use parking_lot::Mutex;
 use wire::gossip::Slowness;
 
 /// What an admission may take with one lost packet, and a frame in slow start.
@@ -67,7 +67,7 @@ struct Sums {
 impl PeerMeter {
     /// Notes that the peer has admitted a request after `time`, or has not within it.
     pub fn note_admission(&self, time: Duration) {
-        let mut sums = self.lock();
+        let mut sums = self.0.lock();
         let Some(rtt) = sums.rtt else { return };
         sums.admissions += 1;
         sums.admission_delay += time.saturating_sub(ADMISSION_DELAY + rtt * ADMISSION_RTTS);
@@ -75,24 +75,24 @@ impl PeerMeter {
 
     /// Notes the `time` between the first and the last of `bytes` that the peer has sent at once.
     pub fn note_frame(&self, bytes: usize, time: Duration) {
-        let mut sums = self.lock();
+        let mut sums = self.0.lock();
         let Some(rtt) = sums.rtt else { return };
         sums.bytes += bytes;
         sums.frame_delay += time.saturating_sub(rtt * FRAME_RTTS);
     }
 
     pub(super) fn set_rtt(&self, rtt: Duration) {
-        self.lock().rtt = Some(rtt);
+        self.0.lock().rtt = Some(rtt);
     }
 
     /// The time for a request and one frame, of which `delay` is the peer's own.
     pub(super) fn probe_timeout(&self, delay: Duration) -> Duration {
-        delay + self.lock().rtt.unwrap_or_default() * (ADMISSION_RTTS + FRAME_RTTS)
+        delay + self.0.lock().rtt.unwrap_or_default() * (ADMISSION_RTTS + FRAME_RTTS)
     }
 
     /// Ends the interval.
     pub(super) fn take(&self) -> Interval {
-        let mut sums = self.lock();
+        let mut sums = self.0.lock();
         let Sums { rtt, admissions, admission_delay, bytes, frame_delay } = mem::take(&mut *sums);
         sums.rtt = rtt;
         let chunks = (bytes as f64 / CHUNK_BYTES_MAX as f64).max(1.0);
@@ -101,9 +101,5 @@ impl PeerMeter {
             delays: [per_chunk, admission_delay.checked_div(admissions)],
             is_busy: bytes >= BUSY_BYTES,
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Sums> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,12 +1,10 @@
 //! What a node has counted for each site since it started.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
 use model::DistributionName;
 use model::limits::DISTRIBUTIONS_MAX;
-
-use crate::world::health::lock;
+use parking_lot::Mutex;
 
 /// Counts of the type `T`, by site.
 #[derive(Default)]
@@ -15,12 +13,12 @@ pub struct SiteCounts<T>(Mutex<BTreeMap<DistributionName, T>>);
 impl<T: Clone + Default> SiteCounts<T> {
     /// The counts of all sites that have any.
     pub fn all(&self) -> Vec<(DistributionName, T)> {
-        lock(&self.0).iter().map(|(site, counts)| (site.clone(), counts.clone())).collect()
+        self.0.lock().iter().map(|(site, counts)| (site.clone(), counts.clone())).collect()
     }
 
     /// Changes those of `site`.
     pub fn add(&self, site: &DistributionName, change: impl FnOnce(&mut T)) {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         if all.len() < DISTRIBUTIONS_MAX || all.contains_key(site) {
             change(all.entry(site.clone()).or_default());
         }

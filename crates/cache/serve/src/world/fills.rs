@@ -1,13 +1,14 @@
 //! The fills in progress on one node, so that requests for the same response can share one.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::limits::origins::PREFETCH_MEMORY;
 use model::limits::{OBJECT_BYTES_MAX, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::{CacheKey, DistributionName, Moment, Tier};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::buffer::FillBuffer;
 use crate::buffer::download::Downloads;
@@ -125,12 +126,12 @@ impl Fills {
     pub(crate) fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Running> {
         let [.., last] = key.as_bytes();
         let shard = &self.shards[usize::from(*last) % SHARDS];
-        shard.lock().unwrap_or_else(PoisonError::into_inner)
+        shard.lock()
     }
 
     /// The number of fills in progress.
     pub fn running(&self) -> usize {
-        let locked = |shard: &Mutex<Running>| shard.lock().map_or(0, |shard| shard.len());
+        let locked = |shard: &Mutex<Running>| shard.lock().len();
         self.shards.iter().map(locked).sum()
     }
 

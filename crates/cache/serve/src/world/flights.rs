@@ -1,13 +1,14 @@
 //! Flights: the responses that one node is sending, so that purges can stop them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use control::{PurgeStatus, State};
 use futures_util::task::AtomicWaker;
 use model::position::Watermark;
 use model::{Attributes, Purging, Tags};
+use parking_lot::{Mutex, MutexGuard};
 
 const SHARDS: usize = 16;
 
@@ -37,7 +38,7 @@ pub(crate) struct Flight {
 impl Flights {
     fn shard(&self, id: u64) -> MutexGuard<'_, BTreeMap<u64, Arc<Flight>>> {
         let shard = &self.shards[id as usize % SHARDS];
-        shard.lock().unwrap_or_else(PoisonError::into_inner)
+        shard.lock()
     }
 
     /// Registers a response, and returns its number.

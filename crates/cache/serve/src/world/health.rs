@@ -12,8 +12,8 @@ pub(crate) mod queue;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use flow::pool::{Delay, Member};
@@ -21,6 +21,7 @@ use flow::ways::Ways;
 use flow::{Admission, Breaker, Budget, Change, Checks, Failures, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin};
+use parking_lot::Mutex;
 use ports::CheckOutcome;
 
 use crate::cache_request::Occasion;
@@ -115,7 +116,7 @@ impl HealthTable {
         tls: bool,
     ) -> Arc<OriginHealth> {
         let address = address_of(site, origin, tls);
-        let mut all = lock(&self.by_address);
+        let mut all = self.by_address.lock();
         if let Some(known) = find(&all, &address) {
             return known;
         }
@@ -127,7 +128,7 @@ impl HealthTable {
             false => format!("{}:{}", address.1, address.2),
         };
         let mut record = Record::default();
-        let hint = |mark| lock(&self.hints).get(&mark).copied();
+        let hint = |mark| self.hints.lock().get(&mark).copied();
         if let Some(fault) = hint(mark_of(&address)) {
             record.breaker.warn(Moment::START, fault);
         }
@@ -144,18 +145,18 @@ impl HealthTable {
     }
 
     fn all(&self) -> Vec<(DistributionName, Arc<OriginHealth>)> {
-        lock(&self.by_address).iter().map(|((site, ..), it)| (site.clone(), it.clone())).collect()
+        self.by_address.lock().iter().map(|((site, ..), it)| (site.clone(), it.clone())).collect()
     }
 
     /// What this node thinks of `origin`: the worse, if it is asked both with and without TLS.
     pub fn sight(&self, site: &DistributionName, origin: &Origin, now: Moment) -> Sight {
         let mut sight = Sight::default();
         for tls in BTreeSet::from([origin.uses_tls(false), origin.uses_tls(true)]) {
-            let Some(health) = find(&lock(&self.by_address), &address_of(site, origin, tls)) else {
+            let Some(health) = find(&self.by_address.lock(), &address_of(site, origin, tls)) else {
                 continue;
             };
             health.adaptive.look(now, &mut sight);
-            let record = &mut *lock(&health.record);
+            let record = &mut *health.record.lock();
             let half = record.latencies.within(now, 0.5);
             let latency = half.zip(record.latencies.within(now, 0.95)).map(<[Duration; 2]>::from);
             sight.latency = sight.latency.max(latency);
@@ -178,8 +179,8 @@ impl HealthTable {
     pub fn failing(&self, now: Moment) -> Vec<(Mark, Fault)> {
         let mut turns = BTreeMap::<_, usize>::new();
         let mut failing = Vec::new();
-        for (address, health) in &*lock(&self.by_address) {
-            let record = lock(&health.record);
+        for (address, health) in &*self.by_address.lock() {
+            let record = health.record.lock();
             let faults = [(record.checks.own_fault(now), Mark::MAX), (record.breaker.trip(), 0)];
             for (fault, flipped) in faults.into_iter().filter_map(|(it, bits)| Some((it?, bits))) {
                 let turn = *turns.entry(address.0.clone()).and_modify(|it| *it += 1).or_default();
@@ -196,13 +197,13 @@ impl HealthTable {
 
     /// Takes the word of other nodes about all origins that fail there.
     pub fn hear(&self, now: Moment, failing: BTreeMap<Mark, Fault>) {
-        let before = std::mem::replace(&mut *lock(&self.hints), failing.clone());
+        let before = std::mem::replace(&mut *self.hints.lock(), failing.clone());
         if failing.keys().eq(before.keys()) {
             return;
         }
-        for (address, health) in &*lock(&self.by_address) {
+        for (address, health) in &*self.by_address.lock() {
             let mark = mark_of(address);
-            let Record { breaker, checks, .. } = &mut *lock(&health.record);
+            let Record { breaker, checks, .. } = &mut *health.record.lock();
             checks.hear(now, failing.get(&!mark).copied());
             match (before.contains_key(&mark), failing.get(&mark)) {
                 (false, Some(fault)) => breaker.warn(now, *fault),
@@ -247,13 +248,13 @@ fn mark_of((site, name, port, tls): &Address<'_>) -> Mark {
 impl OriginHealth {
     /// Whether the origin may get another request.
     pub(crate) fn admission(&self, now: Moment) -> Admission {
-        lock(&self.record).breaker.admission(now)
+        self.record.lock().breaker.admission(now)
     }
 
     /// Its `origin` as the member of a pool with this `mark`.
     pub(crate) fn as_member(&self, origin: &Origin, mark: u64, now: Moment) -> Member {
         let waiting = self.adaptive.waiting();
-        let Record { breaker, checks, failures, under_way, .. } = &*lock(&self.record);
+        let Record { breaker, checks, failures, under_way, .. } = &*self.record.lock();
         let admission = checks.fault(now).map_or_else(|| breaker.admission(now), Admission::Avoid);
         Member {
             mark,
@@ -271,30 +272,30 @@ impl OriginHealth {
 
     /// The requests of this node that are in progress.
     pub(crate) fn under_way(&self) -> u32 {
-        lock(&self.record).under_way
+        self.record.lock().under_way
     }
 
     /// What its distance and its load would add to a further request.
     pub(crate) fn member_delay(&self) -> Duration {
         let under_way = self.under_way();
         let waiting = self.adaptive.waiting();
-        lock(&self.delay).estimate(under_way, waiting)
+        self.delay.lock().estimate(under_way, waiting)
     }
 
     /// Notes the `latency` of a response, for [`OriginHealth::member_delay`].
     pub(crate) fn note_member_latency(&self, latency: Duration) {
         let under_way = self.under_way();
-        lock(&self.delay).note_latency(under_way, latency);
+        self.delay.lock().note_latency(under_way, latency);
     }
 
     /// Whether its health checks time out.
     pub(crate) fn ignores_checks(&self, now: Moment) -> bool {
-        matches!(lock(&self.record).checks.fault(now), Some(Fault::Silent | Fault::Unconnected))
+        matches!(self.record.lock().checks.fault(now), Some(Fault::Silent | Fault::Unconnected))
     }
 
     /// Notes whom a failure concerns.
     pub(crate) fn note_failure(&self, note: impl FnOnce(&mut Failures)) {
-        note(&mut lock(&self.record).failures);
+        note(&mut self.record.lock().failures);
     }
 
     /// Notes the result of a health check that is sent once in each `interval`. Returns its outcome
@@ -305,7 +306,7 @@ impl OriginHealth {
         result: Result<CheckOutcome, (Fault, String)>,
         interval: Duration,
     ) -> Option<CheckOutcome> {
-        let Record { checks, check_outcome, .. } = &mut *lock(&self.record);
+        let Record { checks, check_outcome, .. } = &mut *self.record.lock();
         checks.note(now, result.as_ref().err().map(|(fault, _)| *fault), interval);
         let outcome = result.unwrap_or_else(|(_, cause)| match checks.own_fault(now) {
             Some(_) => CheckOutcome::Down(cause),
@@ -316,17 +317,17 @@ impl OriginHealth {
 
     /// How long to wait for a response before the request is sent a second time.
     pub(crate) fn hedge_after(&self, now: Moment) -> Option<Duration> {
-        flow::hedge_after(&mut lock(&self.record).latencies, now)
+        flow::hedge_after(&mut self.record.lock().latencies, now)
     }
 
     /// Whether there may be an extra request now; it is then paid for.
     pub(crate) fn allows_extra(&self) -> bool {
-        lock(&self.record).budget.spend()
+        self.record.lock().budget.spend()
     }
 
     /// Notes that a request is sent; `None` if there were too many for this reason.
     pub(crate) fn send(self: &Arc<Self>, now: Moment, occasion: Occasion) -> Option<Sent> {
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         match occasion {
             Occasion::Wish => record.budget.earn(),
             // Paid for by `allows_extra`.
@@ -339,25 +340,25 @@ impl OriginHealth {
 
     /// Counts a request as in progress until the result is dropped.
     pub(crate) fn begin(self: &Arc<Self>) -> UnderWay {
-        lock(&self.record).under_way += 1;
+        self.record.lock().under_way += 1;
         UnderWay(self.clone())
     }
 
     /// How long to wait for a response before the substitute is asked, too.
     pub(crate) fn substitute_after(&self, now: Moment) -> Duration {
-        flow::substitute_after(&mut lock(&self.record).latencies, now)
+        flow::substitute_after(&mut self.record.lock().latencies, now)
     }
 
     /// Notes that a substitute answered first although it was asked later than this origin, which
     /// was asked at `began`.
     pub(crate) fn outrun(&self, now: Moment, began: Moment, dice: u64) -> Option<Change> {
-        lock(&self.record).breaker.outrun(now, Pass { began, is_probe: false }, dice)
+        self.record.lock().breaker.outrun(now, Pass { began, is_probe: false }, dice)
     }
 
     /// Notes that the body of a response broke off.
     pub(crate) fn broke_off(&self, now: Moment, dice: u64) -> Option<Change> {
         let pass = Pass { began: now, is_probe: false };
-        lock(&self.record).breaker.failed(now, pass, Fault::Broken, dice)
+        self.record.lock().breaker.failed(now, pass, Fault::Broken, dice)
     }
 }
 
@@ -380,7 +381,7 @@ impl Sent {
         dice: u64,
     ) -> Option<Change> {
         let health = self.health.take()?;
-        let Record { breaker, latencies, failures, .. } = &mut *lock(&health.record);
+        let Record { breaker, latencies, failures, .. } = &mut *health.record.lock();
         match result {
             Ok(()) => {
                 *failures = Failures::default();
@@ -395,7 +396,7 @@ impl Sent {
 impl Drop for Sent {
     fn drop(&mut self) {
         let Some(health) = self.health.take() else { return };
-        lock(&health.record).breaker.forget(self.pass);
+        health.record.lock().breaker.forget(self.pass);
     }
 }
 
@@ -411,11 +412,6 @@ impl UnderWay {
 
 impl Drop for UnderWay {
     fn drop(&mut self) {
-        lock(&self.0.record).under_way -= 1;
+        self.0.record.lock().under_way -= 1;
     }
-}
-
-/// Locks `mutex`, also after a thread has panicked with it.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -4,10 +4,10 @@
 //! has a budget for it. Beyond the budget, the fetch is aborted and its connection closed.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use model::limits::{LEFTOVERS_BYTES_MAX, LEFTOVERS_WINDOW};
 use model::{Moment, Party};
+use parking_lot::Mutex;
 
 /// The number of addresses with a budget in one window; further ones have none.
 const PARTIES_MAX: usize = 16_384;
@@ -25,7 +25,7 @@ struct Window {
 impl Leftovers {
     /// Whether to take `bytes` more of a response that has `left` bytes left, if that is known.
     pub(crate) fn take(&self, party: Party, bytes: u64, left: Option<u64>, now: Moment) -> bool {
-        let mut window = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut window = self.0.lock();
         if now >= window.until {
             *window = Window { until: now.plus(LEFTOVERS_WINDOW), bytes: BTreeMap::new() };
         }

@@ -1,15 +1,14 @@
 //! A node's counters for rate limits and budgets, and what it has yet to tell others of them.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use flow::origin_budget::Bucket;
 use flow::rate_limit::{Counters, Key, Limit};
 use model::limits::rules::RATE_COUNTERS_BYTES_MAX;
 use model::{DistributionName, Moment, NodeName};
-
-use super::health::lock;
+use parking_lot::{Mutex, MutexGuard};
 
 const SHARDS: usize = 16;
 
@@ -48,7 +47,7 @@ pub(crate) struct Budget {
 
 impl Shards {
     pub(crate) fn of(&self, key: Key) -> MutexGuard<'_, Counters> {
-        lock(&self.0[key.client as usize % SHARDS])
+        self.0[key.client as usize % SHARDS].lock()
     }
 }
 

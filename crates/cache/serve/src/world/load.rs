@@ -4,11 +4,12 @@
 //! found in memory and judged like any other.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use model::CacheKey;
+use parking_lot::{Mutex, MutexGuard};
 use ports::Host;
 
 /// A read in progress.
@@ -20,7 +21,7 @@ pub(crate) struct Loads(Arc<Mutex<BTreeMap<CacheKey, Load>>>);
 
 impl Loads {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<CacheKey, Load>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Starts `read`, which loads the entry under `key`, or joins the read in progress.

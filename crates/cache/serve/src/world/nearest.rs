@@ -9,7 +9,7 @@ use ports::resolved::Resolved;
 use wire::origins::{Endpoint, GetOriginRtt};
 
 use super::World;
-use super::health::{OriginHealth, lock};
+use super::health::OriginHealth;
 
 impl World {
     /// The origin whose shields fetch for `resolved`: the first of its group, or the nearest.
@@ -24,7 +24,7 @@ impl World {
             let tls = origin.uses_tls(true);
             let health = self.health.of(&site.name, origin, tls);
             self.measure_member(origin, tls, &health);
-            let rtt = lock(&health.delay).rtt();
+            let rtt = health.delay.lock().rtt();
             (origin, rtt)
         };
         let members = Vec::from_iter(active.map(with_rtt));
@@ -36,14 +36,14 @@ impl World {
 
     /// Measures the RTT to `origin` in the background, if that is due.
     pub(crate) fn measure_member(&self, origin: &Origin, tls: bool, health: &Arc<OriginHealth>) {
-        if !lock(&health.delay).take_measurement(self.host.now()) {
+        if !health.delay.lock().take_measurement(self.host.now()) {
             return;
         }
         let measured = self.peers.query(&self.name, &GetOriginRtt(Endpoint::with_tls(origin, tls)));
         let host = self.host.clone();
         let health = health.clone();
         let note = move |rtt: Option<Option<_>>| {
-            rtt.flatten().into_iter().for_each(|rtt| lock(&health.delay).note_rtt(host.now(), rtt));
+            rtt.flatten().into_iter().for_each(|rtt| health.delay.lock().note_rtt(host.now(), rtt));
         };
         self.host.spawn(measured.map(note).boxed());
     }

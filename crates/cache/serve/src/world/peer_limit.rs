@@ -2,11 +2,12 @@
 //! those for a hanging origin must leave streams for other sites.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use model::limits::LINKS_MAX;
 use model::limits::origins::{ORIGIN_QUEUE, PEER_WAITERS_MAX};
 use model::{DistributionName, NodeName};
+use parking_lot::Mutex;
 use ports::Host;
 
 use crate::quota::{Quota, QuotaPermit};
@@ -37,7 +38,7 @@ impl PeerLimits {
     }
 
     fn quota(&self, peer: &NodeName) -> Arc<Quota> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         if all.len() >= LINKS_MAX {
             all.retain(|_, quota| Arc::strong_count(quota) > 1);
         }

@@ -4,13 +4,11 @@
 //! still be good, the cache was too small. What was fetched in between says by how much.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use model::{CacheKey, LogPosition, Moment};
+use parking_lot::Mutex;
 use wire::caches::Refetched;
-
-use crate::world::health::lock;
 
 /// Keys in the sample.
 const KEYS_MAX: usize = 1024;
@@ -44,7 +42,7 @@ struct Sample {
 impl Refetches {
     /// The estimate for recent fetches.
     pub fn totals(&self) -> Refetched {
-        lock(&self.sample).totals
+        self.sample.lock().totals
     }
 
     pub(crate) fn watches(&self, key: &CacheKey) -> bool {
@@ -59,7 +57,7 @@ impl Refetches {
         capacity: u64,
         is_good: impl FnOnce(&Fetched) -> bool,
     ) {
-        let sample = &mut *lock(&self.sample);
+        let sample = &mut *self.sample.lock();
         let bits = self.sampling_bits.load(Relaxed);
         // About half of what was fetched in between has stayed in today's cache too.
         let reaches = Refetched::FACTORS
@@ -121,7 +119,7 @@ mod tests {
             }
             let Refetched { bytes, avoidable_bytes, .. } = refetches.totals();
             assert_eq!(avoidable_bytes.map(|it| it > bytes / 2), expected, "{objects}");
-            assert!(lock(&refetches.sample).last.len() <= KEYS_MAX);
+            assert!(refetches.sample.lock().last.len() <= KEYS_MAX);
         }
     }
 }

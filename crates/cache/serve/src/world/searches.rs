@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::limits::origins::STANDINGS_MAX;
 use model::{DistributionName, Moment, NodeName};
+use parking_lot::Mutex;
 use ports::Mesh;
-
-use crate::world::health::lock;
 
 /// Every miss asks until there was no hit in so many, and for so long.
 const MISSES_MAX: u64 = 256;
@@ -63,7 +62,7 @@ struct FarYield {
 impl Searches {
     /// Begins anew if `mesh` has other owners than the last one.
     pub(crate) fn observe(&self, mesh: &Arc<Mesh>, now: Moment) {
-        let last = lock(&self.0).mesh.replace(mesh.clone());
+        let last = self.0.lock().mesh.replace(mesh.clone());
         if last.is_none_or(|last| !Arc::ptr_eq(&last, mesh) && digest(&last) != digest(mesh)) {
             self.restart(now);
         }
@@ -71,7 +70,7 @@ impl Searches {
 
     /// Begins anew, since other nodes may have had this one's keys.
     pub(crate) fn restart(&self, now: Moment) {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         all.changed_at = Some(now);
         all.by_origin.clear();
         all.timeouts.clear();
@@ -79,7 +78,7 @@ impl Searches {
 
     /// Counts a miss, and returns whether it asks.
     pub(crate) fn begin(&self, key: &SearchKey, now: Moment) -> bool {
-        let Yields { changed_at, by_origin, .. } = &mut *lock(&self.0);
+        let Yields { changed_at, by_origin, .. } = &mut *self.0.lock();
         if by_origin.len() > STANDINGS_MAX {
             by_origin.pop_first();
         }
@@ -93,7 +92,7 @@ impl Searches {
 
     /// Counts a miss that would go to the origin, and returns whether it asks far shields too.
     pub(crate) fn begin_far(&self, key: &SearchKey, now: Moment) -> bool {
-        let far = &mut lock(&self.0).far;
+        let far = &mut self.0.lock().far;
         if far.len() >= STANDINGS_MAX && !far.contains_key(key) {
             return false;
         }
@@ -112,7 +111,7 @@ impl Searches {
 
     /// Notes a copy of this `age` at a far shield. One that it has from this node does not count.
     pub(crate) fn note_far_hit(&self, key: &SearchKey, age: Duration, now: Moment) {
-        let far = &mut lock(&self.0).far;
+        let far = &mut self.0.lock().far;
         if let Some(known) = far.get_mut(key).filter(|it| age >= now.since(it.began_at)) {
             known.last = Yield { hit_at: now, misses: 0 };
             known.first_searches = None;
@@ -121,7 +120,7 @@ impl Searches {
 
     /// Notes that no far shield had a copy.
     pub(crate) fn note_far_miss(&self, key: &SearchKey) {
-        let far = &mut lock(&self.0).far;
+        let far = &mut self.0.lock().far;
         if let Some(searches) = far.get_mut(key).and_then(|it| it.first_searches.as_mut()) {
             *searches += 1;
         }
@@ -129,7 +128,7 @@ impl Searches {
 
     /// Notes a copy of this `age`. One from after the change says nothing about previous owners.
     pub(crate) fn note_hit(&self, key: &SearchKey, source: NodeName, age: Duration, now: Moment) {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         all.last_source = Some(source);
         if all.changed_at.is_some_and(|at| age >= now.since(at))
             && let Some(known) = all.by_origin.get_mut(key)
@@ -140,7 +139,7 @@ impl Searches {
     }
 
     pub(crate) fn note_answer(&self, peer: &NodeName, is_in_time: bool, now: Moment) {
-        let timeouts = &mut lock(&self.0).timeouts;
+        let timeouts = &mut self.0.lock().timeouts;
         let earlier = timeouts.remove(peer).map_or(0, |(count, _)| count);
         if !is_in_time {
             timeouts.insert(peer.clone(), (earlier.saturating_add(1), now));
@@ -148,13 +147,13 @@ impl Searches {
     }
 
     pub(crate) fn backs_off_from(&self, peer: &NodeName, now: Moment) -> bool {
-        let last = lock(&self.0).timeouts.get(peer).copied();
+        let last = self.0.lock().timeouts.get(peer).copied();
         last.is_some_and(|(count, at)| count >= TIMEOUTS_MAX && now.since(at) < BACK_OFF)
     }
 
     /// The node that had the last copy.
     pub(crate) fn last_source(&self) -> Option<NodeName> {
-        lock(&self.0).last_source.clone()
+        self.0.lock().last_source.clone()
     }
 }
 

@@ -3,9 +3,10 @@
 //! that it accepts although it was purged is not used for other requests.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use lab::{Gate, Lab, Reply};
+use parking_lot::Mutex;
 
 const FRESH: &str = "cache-control:max-age=600";
 /// How long the origin takes, in ticks.
@@ -21,25 +22,25 @@ fn wait(lab: &Lab, edge: &str, asks_at: usize, every: usize) -> usize {
     let (queue, clock, site) = (due.clone(), tick.clone(), version.clone());
     lab.origin.by("/a", move |_| {
         let gate = Gate::default();
-        queue.lock().unwrap().push_back((*clock.lock().unwrap() + FETCH, gate.clone()));
-        Reply::new(FRESH, &site.lock().unwrap().to_string()).held_at(&gate)
+        queue.lock().push_back((*clock.lock() + FETCH, gate.clone()));
+        Reply::new(FRESH, &site.lock().to_string()).held_at(&gate)
     });
     // There is always an earlier viewer, so that this one finds a fetch in progress.
     let mut others = vec![lab.get(edge, "/a")];
     let (mut viewer, mut least) = (None, 0);
     for now in 1..20 * FETCH {
-        *tick.lock().unwrap() = now;
+        *tick.lock() = now;
         if now.is_multiple_of(every) {
-            *version.lock().unwrap() += 1;
+            *version.lock() += 1;
             lab.purge("/a");
             others.push(lab.get(edge, "/a"));
         }
         if now == asks_at {
-            least = *version.lock().unwrap();
+            least = *version.lock();
             viewer = Some(lab.get(edge, "/a"));
         }
         loop {
-            let mut due = due.lock().unwrap();
+            let mut due = due.lock();
             let Some((_, gate)) = due.front().filter(|(at, _)| *at <= now) else { break };
             gate.open();
             due.pop_front();

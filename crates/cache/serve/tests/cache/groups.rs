@@ -175,7 +175,7 @@ fn lower_tiers_wait_longer_than_the_origin_may_take() {
     lab.configure(|shop| shop.origins[0].long_poll_timeout_seconds = Some(86_400));
     lab.origin.on("/poll", Reply::new(FRESH, "news"));
     lab.get("e1", "/poll");
-    let timeouts = lab.wires.timeouts.lock().unwrap();
+    let timeouts = lab.wires.timeouts.lock();
     assert_eq!(timeouts.iter().map(|it| it.as_secs()).collect::<Vec<_>>(), [86_405; 2]);
 }
 

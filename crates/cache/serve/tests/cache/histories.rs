@@ -5,10 +5,11 @@
 //! the request; a node without one may be behind by one lease at most. A response that a purge
 //! covers while it is sent is never completed.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use lab::{Ask, Gate, Granted, Lab, Reply, Viewer};
 use model::{Effect, Scope, Tag};
+use parking_lot::Mutex;
 
 const TARGETS: [&str; 2] = ["/a", "/b"];
 const EDGES: [&str; 2] = ["e1", "e2"];
@@ -104,7 +105,7 @@ impl History {
             lab.origin.by(target, move |seen| {
                 let asked = seen.headers.get_all("cache-control").iter();
                 let past = asked.into_iter().any(|value| value == "no-cache");
-                let (lines, version, gate) = site.lock().unwrap().reply(path, past);
+                let (lines, version, gate) = site.lock().reply(path, past);
                 let reply = Reply::new(&lines, &format!("{version} "));
                 let reply = match &gate {
                     Some(gate) if version.len() % 2 == 0 => reply.held_at(gate).then("end"),
@@ -144,7 +145,7 @@ impl History {
 
     fn purge(&mut self) {
         let at = self.dice.below(2) as usize;
-        let mut site = self.sites[at].lock().unwrap();
+        let mut site = self.sites[at].lock();
         site.version += 1;
         self.purged[at].push((self.now, site.version));
         drop(site);
@@ -177,7 +178,7 @@ impl History {
         let seconds = 1 + self.dice.below(6);
         self.lab.wait(seconds);
         self.now += seconds;
-        self.sites.iter().for_each(|site| site.lock().unwrap().now = self.now);
+        self.sites.iter().for_each(|site| site.lock().now = self.now);
     }
 
     fn lose_or_find_touch(&mut self) {
@@ -194,7 +195,7 @@ impl History {
 
     fn open_a_gate(&mut self) {
         let site = self.dice.below(2) as usize;
-        if let Some(gate) = self.sites[site].lock().unwrap().gates.pop() {
+        if let Some(gate) = self.sites[site].lock().gates.pop() {
             gate.open();
         }
         self.lab.run_steps(1_000);
@@ -202,7 +203,7 @@ impl History {
 
     fn end(mut self, seed: u64) -> [usize; 2] {
         loop {
-            let gates = self.sites.each_ref().map(|site| site.lock().unwrap().gates.split_off(0));
+            let gates = self.sites.each_ref().map(|site| site.lock().gates.split_off(0));
             let waiting = gates.concat();
             waiting.iter().for_each(Gate::open);
             self.lab.run();

@@ -1,10 +1,11 @@
 //! Adaptive concurrency, before an origin that answers five requests a second in their order.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use http::Method;
 use lab::{Ask, Gate, Lab, Reply, Viewer};
+use parking_lot::Mutex;
 
 struct Shop {
     lab: Lab,
@@ -23,7 +24,7 @@ impl Shop {
         let backlog = shop.backlog.clone();
         shop.lab.origin.otherwise(move |_| {
             let gate = Gate::default();
-            backlog.lock().unwrap().push_back(gate.clone());
+            backlog.lock().push_back(gate.clone());
             Reply::new("cache-control:max-age=600", "page").held_at(&gate)
         });
         for second in 0..30 {
@@ -40,7 +41,7 @@ impl Shop {
         for _ in 0..seconds {
             self.lab.wait(1);
             for _ in 0..5 {
-                let next = self.backlog.lock().unwrap().pop_front();
+                let next = self.backlog.lock().pop_front();
                 next.iter().for_each(Gate::open);
                 self.lab.run();
             }
@@ -55,7 +56,7 @@ impl Shop {
 #[test]
 fn excess_misses_get_503_while_writes_and_files_pass() {
     let shop = Shop::overloaded(true);
-    assert!(shop.backlog.lock().unwrap().len() < 60);
+    assert!(shop.backlog.lock().len() < 60);
     let refused = shop.viewers.iter().find(|it| !it.waits() && it.status() == 503).unwrap();
     assert_eq!(refused.header("retry-after"), "1");
     let asks = [Ask::with_method(Method::POST, "/pay"), Ask::get("/a.png"), Ask::get("/page")];

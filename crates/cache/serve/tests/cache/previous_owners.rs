@@ -37,9 +37,9 @@ fn join(lab: &Lab) -> [String; 2] {
 
 /// Whether a miss for `target` asks any previous owner.
 fn searches(lab: &Lab, target: &str) -> bool {
-    lab.wires.transfers.lock().unwrap().clear();
+    lab.wires.transfers.lock().clear();
     lab.get("e1", target);
-    !lab.wires.transfers.lock().unwrap().is_empty()
+    !lab.wires.transfers.lock().is_empty()
 }
 
 pub(crate) fn hand_over(lab: &Lab, name: &str, bytes_max: u64) -> Vec<HandedOver> {
@@ -175,7 +175,7 @@ fn slices_move_for_downloads_and_for_ranges() {
 fn node_that_does_not_answer_delays_a_miss_by_less_than_a_second() {
     let lab = lab();
     let [_, old] = join(&lab);
-    lab.wires.stalled.lock().unwrap().push(old);
+    lab.wires.stalled.lock().push(old);
     let viewer = lab.get("e2", "/a");
     lab.wait(1);
     lab.run();
@@ -194,7 +194,7 @@ fn edges_are_no_source_and_get_no_entries() {
             == Response::Present
     };
     assert_eq!([has(&new, &old), has("e1", &old), has(&new, "e1")], [true, false, false]);
-    assert!(lab.wires.transfers.lock().unwrap().iter().all(|(to, _)| to.starts_with('n')));
+    assert!(lab.wires.transfers.lock().iter().all(|(to, _)| to.starts_with('n')));
 }
 
 #[test]

@@ -159,7 +159,7 @@ fn purge_covers_slices_at_the_owners_of_runs_and_of_the_object() {
 
 /// The round trips between regions until `edge` has sent the whole object.
 fn round_trips(lab: &Lab, edge: &str, large: &Large) -> u64 {
-    *lab.wires.rtt.lock().unwrap() = Duration::from_secs(1);
+    *lab.wires.rtt.lock() = Duration::from_secs(1);
     let (viewer, mut round_trips) = (ask(lab, edge, ALL), 0);
     while viewer.end().is_none() && round_trips < 50 {
         lab.wait(1);
@@ -184,7 +184,7 @@ fn far_viewer_gets_five_slices_in_each_round_trip_from_the_start() {
 fn viewer_who_leaves_costs_at_most_the_read_ahead() {
     let (lab, _) = serving(Lab::of(&MESH));
     prime(&lab, "e1");
-    *lab.wires.rtt.lock().unwrap() = Duration::from_secs(1);
+    *lab.wires.rtt.lock() = Duration::from_secs(1);
     let viewer = ask(&lab, "e1", "range:bytes=1048576-");
     lab.wait(1);
     lab.run();
@@ -201,7 +201,7 @@ fn viewer_who_leaves_costs_at_most_the_read_ahead() {
 fn read_ahead_stays_within_the_memory_budget() {
     let (lab, large) = serving(Lab::with_room(&["e1 eu edge", "s1 us shield"], 4 * SLICE_BYTES));
     prime(&lab, "e1");
-    *lab.wires.rtt.lock().unwrap() = Duration::from_secs(1);
+    *lab.wires.rtt.lock() = Duration::from_secs(1);
     let viewer = ask(&lab, "e1", ALL);
     assert_eq!(lab.world("e1").fills.running(), 3, "a quarter is left");
     for _ in 0..48 {

@@ -60,11 +60,11 @@ fn outlier_gets_only_probes_with_back_off_and_then_returns_gradually() {
     pass(&lab, 1, &["n1"]);
     assert_eq!(ejected(&lab), [("n1".into(), Slowness::Throughput(1_048))]);
     assert_eq!(share(&lab), 0);
-    lab.wires.stalled.lock().unwrap().push("n1".into());
-    lab.wires.transfers.lock().unwrap().clear();
+    lab.wires.stalled.lock().push("n1".into());
+    lab.wires.transfers.lock().clear();
     pass(&lab, 5 + 10 + 20, &[]);
-    assert_eq!((lab.wires.transfers.lock().unwrap().len(), ejected(&lab).len()), (3, 1));
-    lab.wires.stalled.lock().unwrap().clear();
+    assert_eq!((lab.wires.transfers.lock().len(), ejected(&lab).len()), (3, 1));
+    lab.wires.stalled.lock().clear();
     pass(&lab, 40 + 10, &[]);
     assert!((1..whole).contains(&share(&lab)));
     pass(&lab, 10, &[]);

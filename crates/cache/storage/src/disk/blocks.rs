@@ -2,12 +2,11 @@
 //! often mapped.
 
 use std::mem;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use model::limits::BLOCK_BYTES;
-
-use crate::disk::lock;
+use parking_lot::Mutex;
 
 /// The allocator rounds sizes above [`POOLED_BYTES_MIN`] up to multiples of this anyway.
 const STEP_BYTES: usize = 4 * 1024;
@@ -38,7 +37,7 @@ impl BlockPool {
             return Block { buffer: vec![0; bytes].into(), bytes, pool: None };
         }
         let steps = bytes.div_ceil(STEP_BYTES);
-        let spare = lock(&self.0[steps]).pop();
+        let spare = self.0[steps].lock().pop();
         let buffer = spare.unwrap_or_else(|| vec![0; steps * STEP_BYTES].into());
         Block { buffer, bytes, pool: Some(self.clone()) }
     }
@@ -46,7 +45,7 @@ impl BlockPool {
     /// The number of unused buffers of `BLOCK_BYTES`.
     #[cfg(test)]
     pub(super) fn spare(&self) -> usize {
-        lock(&self.0[BLOCK_BYTES / STEP_BYTES]).len()
+        self.0[BLOCK_BYTES / STEP_BYTES].lock().len()
     }
 }
 
@@ -73,7 +72,7 @@ impl Drop for Block {
     fn drop(&mut self) {
         let Some(BlockPool(sizes)) = &self.pool else { return };
         let max = if self.buffer.len() == BLOCK_BYTES { SPARE_MAX } else { SMALLER_SPARE_MAX };
-        let mut spare = lock(&sizes[self.buffer.len() / STEP_BYTES]);
+        let mut spare = sizes[self.buffer.len() / STEP_BYTES].lock();
         if spare.len() < max {
             spare.push(mem::take(&mut self.buffer));
         }

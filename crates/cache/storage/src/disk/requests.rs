@@ -4,7 +4,7 @@ use model::CacheKey;
 use ports::{Demand, Entry};
 
 use super::format::print;
-use super::{Disk, Occasion, lock};
+use super::{Disk, Occasion};
 use crate::Weigh;
 
 impl Disk {
@@ -30,7 +30,7 @@ impl Disk {
             return true;
         }
         let is_popular = demand.requests > 0 && {
-            let mut admission = lock(&self.shared.admission);
+            let mut admission = self.shared.admission.lock();
             admission.age(self.bytes(), || volume.places.len());
             if matches!(occasion, Occasion::Hit) {
                 admission.note_memory_hit(print(key));
@@ -54,7 +54,7 @@ impl Disk {
         }
         // Later uses need no lock: only a first return counts.
         if place.uses() <= 1 {
-            let mut admission = lock(&self.shared.admission);
+            let mut admission = self.shared.admission.lock();
             match was_read {
                 true => admission.note_return(print(key)),
                 false => admission.note_memory_hit(print(key)),

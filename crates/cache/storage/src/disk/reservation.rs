@@ -3,14 +3,12 @@
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::sync::Mutex;
 
+use parking_lot::Mutex;
 use rustix::fs::{
     FallocateFlags, IFlags, fallocate, fstatfs, fstatvfs, ioctl_getflags, ioctl_setflags,
 };
 use rustix::io::{Errno, retry_on_intr};
-
-use crate::disk::lock;
 
 const GIB: u64 = 1 << 30;
 /// Bytes that a cache leaves free for the node's log and keys.
@@ -31,7 +29,7 @@ static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
 /// Gives `file` so many `bytes`. If they do not fit, it takes no more space than before.
 pub(super) fn reserve(file: &File, bytes: u64) -> io::Result<()> {
-    let _turn = lock(&ONE_AT_A_TIME);
+    let _turn = ONE_AT_A_TIME.lock();
     let length = file.metadata()?.len();
     if length > bytes {
         file.set_len(bytes)?;

@@ -5,11 +5,12 @@ mod shares;
 
 use std::collections::BTreeMap;
 use std::io::{self, IoSliceMut, Read};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use model::CacheKey;
 use model::limits::{BLOCK_BYTES, SLICE_BYTES};
+use parking_lot::Mutex;
 use ports::Ownership::{self, Duplicate, Owned};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -49,8 +50,8 @@ impl Platter {
         platter
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, State> {
+        self.0.lock()
     }
 
     /// The power goes: of what was written last, each sector is on the disk, or as it was, or zero.

@@ -18,7 +18,7 @@ use crate::disk::device::CacheFile;
 use crate::disk::log::{Evictions, Log};
 use crate::disk::record::{BodySums, Record};
 use crate::disk::volume::InMemory;
-use crate::disk::{Condition, DiskOptions, REST, Shared, lock};
+use crate::disk::{Condition, DiskOptions, REST, Shared};
 
 /// The pause after a write. What is offered meanwhile wakes no thread, and is written together.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -76,7 +76,7 @@ impl Shared {
                 Ok(()) => return,
                 Err(error) => self.rest(error.to_string()),
             }
-            *lock(&self.failed_at) = Some(self.context.host.now());
+            *self.failed_at.lock() = Some(self.context.host.now());
             loop {
                 match offers.recv_timeout(REST) {
                     Ok(work) => self.refuse(work),
@@ -155,11 +155,11 @@ impl Shared {
         self.written_bytes.fetch_add(log.take_appended_bytes(), Relaxed);
         let Evictions { prints, samples } = log.take_evictions();
         for (print, _) in prints.into_iter().filter(|(_, it)| log.volume().accepts(*it)) {
-            lock(&self.admission).note_eviction(print);
+            self.admission.lock().note_eviction(print);
         }
         for (ownership, sample) in samples.into_iter().enumerate() {
             if let Some(age) = sample.and_then(|record| self.context.age_of(&record)) {
-                lock(&self.eviction_ages)[ownership].add(age, AGE_WINDOW);
+                self.eviction_ages.lock()[ownership].add(age, AGE_WINDOW);
             }
         }
         Ok(())

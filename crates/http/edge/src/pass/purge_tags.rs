@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::mem;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures_util::FutureExt;
 use http::header::LOCATION;
@@ -14,7 +14,8 @@ use http::{HeaderMap, StatusCode};
 use model::limits::INVALIDATION_WAIT;
 use model::limits::rules::TAG_PURGE_INTERVAL;
 use model::{Authority, Distribution, DistributionName, Effect, Invalidation, Scope, Tag, percent};
-use serve::{World, lock};
+use parking_lot::Mutex;
+use serve::World;
 
 use crate::Edge;
 use crate::request::ViewerRequest;
@@ -52,7 +53,7 @@ pub(super) struct RulePurges {
 impl TagPurges {
     /// Purges the tags that are due without waiting, since the node stops.
     pub fn flush(&self, world: &World) {
-        for (tag, is_due) in lock(&self.0).iter_mut() {
+        for (tag, is_due) in self.0.lock().iter_mut() {
             if mem::take(is_due) {
                 purge(world, tag);
             }
@@ -84,7 +85,7 @@ impl RulePurges {
         let met = rules.filter(|rule| policy::rules::holds_for_response(rule, status, headers));
         for tag in met.flat_map(|rule| &rule.purge_tags) {
             let tag = (self.site.name.clone(), tag.clone());
-            let mut recent = lock(&self.edge.tag_purges.0);
+            let mut recent = self.edge.tag_purges.0.lock();
             if let Some(is_due) = recent.get_mut(&tag) {
                 *is_due = true;
                 continue;
@@ -132,7 +133,7 @@ impl RulePurges {
 async fn repeat(edge: Arc<Edge>, tag: SiteTag) {
     loop {
         edge.world.host.sleep(TAG_PURGE_INTERVAL).await;
-        let mut recent = lock(&edge.tag_purges.0);
+        let mut recent = edge.tag_purges.0.lock();
         if !recent.get_mut(&tag).is_some_and(mem::take) {
             recent.remove(&tag);
             return;

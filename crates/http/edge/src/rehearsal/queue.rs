@@ -1,8 +1,8 @@
 //! The rehearsals on an edge: which requests each wants, those that wait, and what it has found.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use model::evidence::Counts;
 use model::limits::rollouts::{
@@ -10,9 +10,9 @@ use model::limits::rollouts::{
 };
 use model::rehearsal::{Findings, RehearsalId, RehearsedSample};
 use model::{Host, Moment};
+use parking_lot::Mutex;
 use ports::Account;
 use ports::account::{Observation, Outcome};
-use serve::lock;
 
 /// The rehearsals on an edge.
 #[derive(Default)]
@@ -69,7 +69,7 @@ impl Rehearsals {
 
     /// Adds one, unless there are too many.
     pub(super) fn add(&self, id: RehearsalId, rehearsal: Arc<Rehearsal>) -> bool {
-        let mut all = lock(&self.all);
+        let mut all = self.all.lock();
         let rivals = all.iter().filter(|(other_id, other)| {
             other_id.has_quota_of(id) || !other.sites.is_disjoint(&rehearsal.sites)
         });
@@ -82,11 +82,11 @@ impl Rehearsals {
     }
 
     pub(super) fn get(&self, id: RehearsalId) -> Option<Arc<Rehearsal>> {
-        lock(&self.all).get(&id).cloned()
+        self.all.lock().get(&id).cloned()
     }
 
     pub(super) fn remove(&self, id: RehearsalId) -> Option<Arc<Rehearsal>> {
-        let mut all = lock(&self.all);
+        let mut all = self.all.lock();
         let removed = all.remove(&id);
         self.has_any.store(!all.is_empty(), Ordering::Relaxed);
         removed
@@ -94,9 +94,9 @@ impl Rehearsals {
 
     /// The rehearsals that a request for `host` concerns, with its weight in each.
     pub(super) fn weights(&self, host: &Host, now: Moment, dice: u64) -> Vec<(RehearsalId, u32)> {
-        let all = lock(&self.all);
+        let all = self.all.lock();
         let concerned = all.iter().filter(|(_, rehearsal)| (rehearsal.concerns)(host));
-        concerned.map(|(id, it)| (*id, lock(&it.progress).weight(now, dice))).collect()
+        concerned.map(|(id, it)| (*id, it.progress.lock().weight(now, dice))).collect()
     }
 
     /// Counts an answered request, and moves its observation to the queues that want it.
@@ -111,7 +111,7 @@ impl Rehearsals {
             && account.outcome() != Outcome::Failed;
         for &(id, weight) in &observation.weights {
             let Some(rehearsal) = self.get(id) else { continue };
-            let mut progress = lock(&rehearsal.progress);
+            let mut progress = rehearsal.progress.lock();
             if progress.is_ending {
                 continue;
             }

@@ -1,14 +1,13 @@
 //! An edge's counts for the present stages of rollouts.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
 use control::State;
 use model::limits::rollouts::TRACKED_KEYS_MAX;
 use model::rollout::{Comparison, Counts, RolloutId};
 use model::{DistributionName, Moment};
+use parking_lot::Mutex;
 use ports::account::Side;
-use serve::lock;
 use wire::rollouts::StageCounts;
 
 /// Answers for a key after which its misses are not blamed on a cold cache. It is more than one,
@@ -37,12 +36,12 @@ impl RolloutCounts {
             stage: tally.stage,
             comparison: tally.comparison,
         };
-        lock(&self.0).iter().map(of).map(T::from).collect()
+        self.0.lock().iter().map(of).map(T::from).collect()
     }
 
     /// Frees those of rollouts that have ended.
     pub fn forget_ended(&self, state: &State) {
-        lock(&self.0).retain(|name, _| state.candidate(name).is_some());
+        self.0.lock().retain(|name, _| state.candidate(name).is_some());
     }
 
     /// Changes the counts of `stage`, unless a later one has begun.
@@ -52,7 +51,7 @@ impl RolloutCounts {
         stage: (RolloutId, u32),
         change: impl FnOnce(&mut Tally) -> T,
     ) -> Option<T> {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         let tally = all.entry(name.clone()).or_default();
         if tally.stage < stage {
             *tally = Tally { stage, ..Tally::default() };

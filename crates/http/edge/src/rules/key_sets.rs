@@ -1,7 +1,7 @@
 //! Fetches the keys of an issuer of JWTs, once for all requests that wait.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -11,8 +11,9 @@ use http::{HeaderMap, HeaderValue, StatusCode};
 use model::limits::rules::{JWKS_RETRY, JWKS_STALE, JWKS_TTL};
 use model::rule::{Jwk, ServiceUrl, discovery_url};
 use model::{DistributionName, Moment, Party};
+use parking_lot::Mutex;
 use serde_json::Value;
-use serve::{World, lock};
+use serve::World;
 use wire::traffic::KeyError;
 
 use super::service;
@@ -52,7 +53,7 @@ struct Failure(String, String);
 /// The fetches of the last minutes that have failed.
 pub fn key_errors(edge: &Edge) -> Vec<KeyError> {
     let now = edge.world.host.now();
-    let all = lock(&edge.key_sets.0);
+    let all = edge.key_sets.0.lock();
     let recent = all.values().filter(|set| now.since(set.fetch.1) < JWKS_TTL);
     recent.filter_map(|set| set.error.clone()).take(ERRORS_MAX).collect()
 }
@@ -66,7 +67,7 @@ pub(super) async fn get(
     let id = (site.clone(), source);
     let has_key = |keys: &Keys| key_id.is_none_or(|id| keys.iter().any(|key| key.get("kid") == id));
     let (keys, fetch) = {
-        let mut all = lock(&edge.key_sets.0);
+        let mut all = edge.key_sets.0.lock();
         let now = edge.world.host.now();
         let known = all.get(&id);
         let keys =
@@ -100,7 +101,7 @@ async fn refresh(edge: Arc<Edge>, (site, source): (DistributionName, Source)) ->
         url: url.split('?').next().unwrap_or_default().replace(char::is_control, " "),
         cause: cause.replace(char::is_control, " "),
     });
-    let mut all = lock(&edge.key_sets.0);
+    let mut all = edge.key_sets.0.lock();
     let set = all.get_mut(&(site, source))?;
     if let Some((error, authenticator)) = error.as_ref().zip(edge.ports.authenticator.as_ref())
         && set.error.as_ref() != Some(error)

@@ -1,9 +1,10 @@
 //! Generated origins, viewers and orders, on three nodes with the defaults and with each preset. No
 //! viewer gets what the origin has meant only for somebody else.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use lab::{Ask, Gate, Lab, Reply, Seen, Viewer};
+use parking_lot::Mutex;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
@@ -223,7 +224,7 @@ fn run(preset: Option<Preset>, policy: &Value, is_flat: bool, file: Resource, cr
     let gate = Arc::new(Mutex::new(Gate::default()));
     let held = gate.clone();
     lab.origin.otherwise(move |seen| match seen.target == file.path {
-        true => file.reply(seen).held_at(&held.lock().unwrap()),
+        true => file.reply(seen).held_at(&held.lock()),
         false => Reply::status(404, "", ""),
     });
     let states_lifetime =
@@ -231,7 +232,7 @@ fn run(preset: Option<Preset>, policy: &Value, is_flat: bool, file: Resource, cr
     for crowd in crowds {
         lab.wait(crowd.pause_seconds);
         let current = Gate::default();
-        *gate.lock().unwrap() = current.clone();
+        *gate.lock() = current.clone();
         let send = |&(edge, user): &(usize, _)| (user, lab.ask(edges[edge], file.ask(user)));
         let viewers = Vec::from_iter(crowd.viewers.iter().map(send));
         current.open();

@@ -76,10 +76,10 @@ fn write_that_may_have_arrived_takes_no_second_way() {
 #[test]
 fn write_that_begins_after_its_relay_has_died_goes_direct() {
     let lab = lab(json!({}));
-    lab.wires.crashed.lock().unwrap().push("s1".into());
+    lab.wires.crashed.lock().push("s1".into());
     let write = lab.ask("e1", post(b"order"));
     assert!(write.waits());
-    lab.wires.stalled.lock().unwrap().push("s1".into());
+    lab.wires.stalled.lock().push("s1".into());
     lab.wait(1);
     lab.run();
     assert_eq!(write.body(), "e1");
@@ -112,7 +112,7 @@ fn silent_relay_keeps_a_write_waiting_but_no_read() {
     });
     let write = lab.ask("e1", post(b"order"));
     let read = read(&lab);
-    lab.wires.stalled.lock().unwrap().push("s1".into());
+    lab.wires.stalled.lock().push("s1".into());
     lab.wait(5);
     lab.run();
     assert_eq!(read.body(), "e1");

@@ -5,10 +5,11 @@
 //! notified.
 
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use futures_util::Stream;
+use parking_lot::Mutex;
 use ports::{BodyError, Chunk};
 
 /// The connection's end. If it is dropped before the body is complete, the reader gets an error.
@@ -59,7 +60,7 @@ pub(crate) fn upload() -> (Upload, Uploaded) {
 impl Upload {
     /// What the reader wants; `cx` is woken when that changes.
     pub(crate) fn wish(&self, cx: &mut Context<'_>) -> Wish {
-        let mut shared = lock(&self.0);
+        let mut shared = self.0.lock();
         match (shared.stage, &shared.piece) {
             (Stage::Asked, None) => Wish::Next,
             (Stage::Asked, Some(_)) | (Stage::Unasked, _) => {
@@ -72,7 +73,7 @@ impl Upload {
 
     /// Whether the reader does not want the rest.
     pub(crate) fn is_abandoned(&self) -> bool {
-        lock(&self.0).stage == Stage::Abandoned
+        self.0.lock().stage == Stage::Abandoned
     }
 
     /// Passes on a piece that is not the last.
@@ -97,7 +98,7 @@ impl Upload {
     }
 
     fn change(&self, change: impl FnOnce(&mut Shared)) {
-        let mut shared = lock(&self.0);
+        let mut shared = self.0.lock();
         match shared.stage {
             Stage::Unasked | Stage::Asked => {
                 change(&mut shared);
@@ -120,7 +121,7 @@ impl Stream for Uploaded {
     type Item = Result<Chunk, BodyError>;
 
     fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let mut shared = lock(&self.0);
+        let mut shared = self.0.lock();
         let next = match (shared.piece.take(), shared.failure.take(), shared.stage) {
             (Some(piece), failure, _) => {
                 shared.failure = failure;
@@ -143,7 +144,7 @@ impl Stream for Uploaded {
 
 impl Drop for Uploaded {
     fn drop(&mut self) {
-        let mut shared = lock(&self.0);
+        let mut shared = self.0.lock();
         if shared.stage != Stage::Over {
             shared.stage = Stage::Abandoned;
         }
@@ -158,10 +159,6 @@ fn note(place: &mut Option<Waker>, cx: &Context<'_>) {
         Some(waker) => waker.clone_from(cx.waker()),
         None => *place = Some(cx.waker().clone()),
     }
-}
-
-fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -7,10 +7,9 @@
 //! refer to the entry again.
 
 use std::collections::VecDeque;
-use std::sync::Mutex;
 
-use http_core::lock;
 use model::limits::streams::{VIEWER_ALIASES_BYTES_MAX, VIEWER_ALIASES_MAX};
+use parking_lot::Mutex;
 
 use crate::refusal::Refusal;
 
@@ -29,7 +28,7 @@ struct Table {
 impl Aliases {
     /// An alias for `path`; none if the path is too short for the next number.
     pub(super) fn add(&self, path: &[u8]) -> Option<String> {
-        let mut table = lock(&self.0);
+        let mut table = self.0.lock();
         let digits = path.len().checked_sub(1)?;
         let alias = format!("?{:0digits$x}", table.first + table.paths.len());
         if alias.len() != path.len() {
@@ -50,7 +49,7 @@ impl Aliases {
         else {
             return Ok(None);
         };
-        let table = lock(&self.0);
+        let table = self.0.lock();
         let at = number.checked_sub(table.first).ok_or(Refusal::NotATarget)?;
         Ok(table.paths.get(at).cloned())
     }

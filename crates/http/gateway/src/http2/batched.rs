@@ -10,11 +10,11 @@
 use std::cell::Cell;
 use std::io::{self, IoSlice, Write};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-use http_core::lock;
 use model::limits::streams::OUTFLOW_BYTES_MAX;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::socket::Socket;
@@ -73,12 +73,12 @@ pub(crate) fn split<S: Socket>(mut stream: S) -> (Batched<S>, Flusher<S>) {
 impl<S: Socket> Flusher<S> {
     /// Lets the kernel keep so many `bytes` unsent.
     pub(crate) fn keep_unsent(&self, bytes: u64) {
-        lock(&self.0).stream.keep_unsent(bytes as u32);
+        self.0.lock().stream.keep_unsent(bytes as u32);
     }
 
     /// Sends what h2 has written. It must be polled whenever h2 is pending.
     pub(crate) fn poll_flush(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        lock(&self.0).poll_flush(cx)
+        self.0.lock().poll_flush(cx)
     }
 }
 
@@ -89,7 +89,7 @@ impl<S: Socket> Batched<S> {
         cx: &mut Context<'_>,
         write: impl FnOnce(&mut Vec<u8>) -> T,
     ) -> Poll<io::Result<T>> {
-        let mut shared = lock(&self.0);
+        let mut shared = self.0.lock();
         shared.poll_room(cx).map_ok(|()| write(&mut shared.batch))
     }
 }
@@ -183,7 +183,7 @@ impl<S: Socket> AsyncRead for Batched<S> {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut lock(&self.0).stream).poll_read(cx, buffer)
+        Pin::new(&mut self.0.lock().stream).poll_read(cx, buffer)
     }
 }
 
@@ -201,7 +201,7 @@ impl<S: Socket> AsyncWrite for Batched<S> {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let shared = &mut *lock(&self.0);
+        let shared = &mut *self.0.lock();
         ready!(shared.poll_room(cx))?;
         let encrypted = shared.encrypt(slices)?;
         let before = shared.batch.len();
@@ -224,7 +224,7 @@ impl<S: Socket> AsyncWrite for Batched<S> {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut shared = lock(&self.0);
+        let mut shared = self.0.lock();
         ready!(shared.poll_flush(cx))?;
         Pin::new(&mut shared.stream).poll_shutdown(cx)
     }
@@ -261,7 +261,7 @@ mod tests {
         poll_fn(|cx| flusher.poll_flush(cx)).await.unwrap();
         let bytes = viewer.read(&mut received).await.unwrap();
         assert_eq!(&received[..bytes], b"onetwo");
-        assert_eq!(lock(&flusher.0).batch.capacity(), 0, "an idle connection keeps a buffer");
+        assert_eq!(flusher.0.lock().batch.capacity(), 0, "an idle connection keeps a buffer");
     }
 
     #[tokio::test]

@@ -4,11 +4,11 @@
 //! uses the slot again, so a request allocates neither, and its first poll has the right waker.
 
 use std::mem;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 
-use http_core::lock;
+use parking_lot::Mutex;
 use ports::Interim;
 
 use crate::caller::Caller;
@@ -88,7 +88,7 @@ impl Exchanges {
     /// Polls each that was woken, once. They wake nobody until the next [`Exchanges::is_due`].
     pub(crate) fn run(&mut self, caller: &Caller, pulse: &Pulse) -> Progress {
         {
-            let mut queue = lock(&self.queue);
+            let mut queue = self.queue.lock();
             queue.task = None;
             mem::swap(&mut queue.woken, &mut self.woken);
         }
@@ -112,7 +112,7 @@ impl Exchanges {
 
     /// Whether any was woken since [`Exchanges::run`]. If not, the next one wakes the task of `cx`.
     pub(crate) fn is_due(&self, cx: &Context<'_>) -> bool {
-        let mut queue = lock(&self.queue);
+        let mut queue = self.queue.lock();
         let is_due = !queue.woken.is_empty();
         if !is_due {
             queue.task = Some(cx.waker().clone());
@@ -146,7 +146,7 @@ impl Exchanges {
 impl Drop for Exchanges {
     fn drop(&mut self) {
         // A waker that outlives the connection must not keep its task in memory.
-        lock(&self.queue).task = None;
+        self.queue.lock().task = None;
     }
 }
 
@@ -159,7 +159,7 @@ impl Wake for Entry {
         if self.is_queued.swap(true, SeqCst) {
             return;
         }
-        let mut queue = lock(&self.queue);
+        let mut queue = self.queue.lock();
         queue.woken.push(self.slot);
         let task = queue.task.take();
         drop(queue);

@@ -6,11 +6,10 @@
 //! alone: trailers, which h2 does encode, are never indexed.
 
 use std::collections::VecDeque;
-use std::sync::Mutex;
 
 use http::{HeaderMap, StatusCode};
-use http_core::lock;
 use model::limits::streams::VIEWER_STREAMS_MAX;
+use parking_lot::Mutex;
 use serve::Headers;
 
 use crate::http2::frames::{HEADER, HEADERS, PAYLOAD_MAX, frame_bytes, integer, stream_at};
@@ -59,18 +58,18 @@ impl QueuedHeads {
         };
         let mut response = http::Response::new(());
         *response.status_mut() = status;
-        (lock(&self.0).heads.len() < max).then_some(response)
+        (self.0.lock().heads.len() < max).then_some(response)
     }
 
     /// Adds the `head` whose placeholder h2 has just accepted.
     pub(crate) fn push(&self, head: Head) {
-        lock(&self.0).heads.push_back(head);
+        self.0.lock().heads.push_back(head);
     }
 
     /// Says that h2 has nothing more to do. Unless it waits for the socket, the heads that are left belong
     /// to streams that were reset.
     pub(crate) fn note_idle(&self) {
-        let mut queue = lock(&self.0);
+        let mut queue = self.0.lock();
         if !queue.is_blocked {
             queue.heads.clear();
         }
@@ -78,20 +77,20 @@ impl QueuedHeads {
 
     /// Drops the heads of a `stream` that the viewer has reset.
     pub(super) fn forget(&self, stream: u32) {
-        lock(&self.0).heads.retain(|head| head.stream != stream);
+        self.0.lock().heads.retain(|head| head.stream != stream);
     }
 
     /// Frees the memory of an idle connection.
     pub(crate) fn shrink(&self) {
-        lock(&self.0).heads.shrink_to_fit();
+        self.0.lock().heads.shrink_to_fit();
     }
 
     pub(crate) fn set_blocked(&self, is_blocked: bool) {
-        lock(&self.0).is_blocked = is_blocked;
+        self.0.lock().is_blocked = is_blocked;
     }
 
     fn take(&self, stream: u32) -> Option<Head> {
-        let heads = &mut lock(&self.0).heads;
+        let heads = &mut self.0.lock().heads;
         heads.remove(heads.iter().position(|head| head.stream == stream)?)
     }
 }

@@ -5,10 +5,11 @@
 //! record their activity here at little cost, and the connection's task checks it regularly. A
 //! request that waits for us is never interrupted.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::clock::Pace;
@@ -116,7 +117,7 @@ impl Pulse {
     }
 
     fn reading(&self) -> MutexGuard<'_, Pace> {
-        self.reading.lock().unwrap_or_else(PoisonError::into_inner)
+        self.reading.lock()
     }
 
     /// Records that the viewer sent something.

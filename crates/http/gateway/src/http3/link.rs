@@ -1,14 +1,15 @@
 //! What all streams of one connection share.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Waker};
 use std::time::Duration;
 
 use model::limits::streams::{
     VIEWER_SEND_WINDOW_MAX, VIEWER_SEND_WINDOW_MIN, VIEWER_WASTED_MAX, VIEWER_WASTED_PER_SECOND,
 };
+use parking_lot::Mutex;
 use quinn::SendStream;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
@@ -85,7 +86,7 @@ impl Link {
 
     /// Counts a request that was work for nothing: malformed, or cancelled before its response.
     pub(crate) fn note_wasted(&self) {
-        let mut wasted = self.wasted.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut wasted = self.wasted.lock();
         if !wasted.allows_one_more(Instant::now()) {
             drop(wasted);
             self.fail(Code::ExcessiveLoad);

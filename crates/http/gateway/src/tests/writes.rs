@@ -3,10 +3,10 @@
 use std::future::{pending, poll_fn};
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::sync::Mutex;
 use std::task::{Context, Poll};
 
 use h2::client::{ResponseFuture, SendRequest};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf, duplex};
 use tokio::sync::Semaphore;
 
@@ -51,7 +51,7 @@ impl AsyncWrite for Recorded {
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.0).poll_write_vectored(cx, slices);
         written.map_ok(|bytes| {
-            self.1.lock().unwrap().push(bytes);
+            self.1.lock().push(bytes);
             bytes
         })
     }
@@ -119,7 +119,7 @@ impl Client {
     /// Returns when the server has begun all earlier requests, and forgets its writes so far.
     async fn round_trip(&mut self) {
         timeout(LONG, self.get("/hit")).await.unwrap().unwrap();
-        self.writes.lock().unwrap().clear();
+        self.writes.lock().clear();
     }
 }
 
@@ -152,7 +152,7 @@ async fn responses_of_one_turn_share_a_write_and_do_not_wait_for_a_hanging_one()
     for response in responses {
         timeout(LONG, response).await.unwrap().unwrap();
     }
-    assert_eq!(client.writes.lock().unwrap().len(), 1);
+    assert_eq!(client.writes.lock().len(), 1);
 }
 
 #[tokio::test]
@@ -163,7 +163,7 @@ async fn the_last_response_is_written_before_any_other_task_runs() {
     let writes = tokio::spawn(async move {
         client.origin.add_permits(1);
         requeue().await;
-        client.writes.lock().unwrap().len()
+        client.writes.lock().len()
     });
     assert_eq!(writes.await.unwrap(), 1);
 }

@@ -3,13 +3,14 @@
 //! then. So neither an open connection nor a resumed session outlasts a CA or a revocation.
 
 use std::fmt::Write as _;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::HeaderValue;
 use http_core::tls::provider;
 use model::ClientRoots;
 use model::limits::rules::CLIENT_CERTIFICATE_RECHECK;
+use parking_lot::Mutex;
 use ports::{CertificateError, ViewerChain};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
@@ -100,7 +101,7 @@ impl ClientCertVerifier for Optional {
 
 impl ViewerChain for Chain {
     fn verify(&self, roots: &ClientRoots, now: u64) -> Result<HeaderValue, CertificateError> {
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last.lock();
         last.take_if(|it| {
             it.roots != *roots || now.abs_diff(it.at) >= CLIENT_CERTIFICATE_RECHECK.as_secs()
         });

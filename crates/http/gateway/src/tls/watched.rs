@@ -3,9 +3,10 @@
 //! The chain and the key are not replaced at the same moment: a pair that does not belong together
 //! is left alone until it does.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
@@ -33,7 +34,7 @@ impl WatchedCertificate {
     /// The certificate as it is now.
     pub(crate) fn current(&self) -> Arc<CertifiedKey> {
         let stamp = self.files.stamp();
-        let mut read = self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut read = self.read.lock();
         if *read != stamp {
             *read = stamp;
             match pair(&self.files) {

@@ -6,7 +6,7 @@
 use std::future::poll_fn;
 use std::io::{self, IoSlice, Write};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::buf::Chain;
@@ -15,8 +15,9 @@ use http::header::{CONNECTION, CONTENT_LENGTH, HOST, MAX_FORWARDS, TRAILER, TRAN
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use http_core::body::Measured;
 use http_core::framing::Length;
-use http_core::{fields, lock, poll_write_slices};
+use http_core::{fields, poll_write_slices};
 use model::Authority;
+use parking_lot::Mutex;
 use ports::{Body, BodyError, Chunk, OriginError};
 use tokio::io::AsyncWrite;
 use tokio_util::task::AbortOnDropHandle;
@@ -98,7 +99,7 @@ impl Sender {
         let socket = Arc::clone(socket);
         Some(AbortOnDropHandle::new(tokio::spawn(async move {
             if let Err(error) = poll_fn(|cx| self.poll_send(&socket, cx)).await {
-                lock(&socket).abort(format!("the upload failed: {error}"));
+                socket.lock().abort(format!("the upload failed: {error}"));
             }
         })))
     }
@@ -112,7 +113,7 @@ impl Sender {
     ) -> Poll<Result<(), BodyError>> {
         while !self.is_over {
             let gathered = self.poll_gather(cx)?;
-            let mut socket = lock(socket);
+            let mut socket = socket.lock();
             socket.sending = Sending::Incomplete;
             match ready!(self.poll_write(&mut socket.stream, cx)) {
                 Ok(()) if self.body.is_some() => {

@@ -5,14 +5,14 @@
 
 use std::net::IpAddr;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use flow::Reachability;
 use futures_util::future::join;
-use http_core::lock;
 use model::Moment;
+use parking_lot::{Mutex, MutexGuard};
 use ports::OriginError;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
@@ -52,7 +52,7 @@ impl History {
     }
 
     pub(super) fn known(&self) -> MutexGuard<'_, Reachability> {
-        lock(&self.known)
+        self.known.lock()
     }
 }
 

@@ -5,19 +5,19 @@
 //! no further requests; those in progress may end. A request that authenticates its connection
 //! never gets one that others use.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
 use h2::client::SendRequest;
-use http_core::lock;
 use model::Host;
 use model::limits::origins::{
     ORIGIN_CONNECTION_WINDOW, ORIGIN_STREAM_WINDOW, ORIGIN_STREAMS_MAX, RESPONSE_HEADER_BYTES_MAX,
 };
 use model::limits::output::UNSENT_BYTES_MAX;
+use parking_lot::Mutex;
 use ports::OriginError;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
@@ -83,12 +83,12 @@ impl SharedLinks {
         self.make_room(lane.connections_max);
         let link = Arc::new(open(lane, host, affinity.owner(), timeouts).await?);
         let seat = Seat::on(&link, timeouts.keepalive);
-        lock(&self.open).push(link);
+        self.open.lock().push(link);
         Ok(seat)
     }
 
     fn free(&self, lane: &Lane, host: &Host, affinity: Affinity, keep: Duration) -> Option<Seat> {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         open.retain(|link| !link.is_closing(lane));
         let has_room = |link: &&Arc<SharedLink>| {
             let max = link.sender.current_max_send_streams().min(ORIGIN_STREAMS_MAX);
@@ -105,7 +105,7 @@ impl SharedLinks {
 
     /// Closes unused connections if there are already `max`: they are for other hosts or viewers.
     fn make_room(&self, max: usize) {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         while open.len() >= max {
             let unused = open.iter().position(|link| link.seats.load(SeqCst) == 0);
             let Some(unused) = unused else { return };
@@ -115,9 +115,9 @@ impl SharedLinks {
 
     /// Closes connections that were unused for too long, and returns whether there are others.
     pub(crate) fn close_idle(&self, lane: &Lane, now: Instant) -> bool {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         open.retain(|link| {
-            let is_used = link.seats.load(SeqCst) > 0 || now < *lock(&link.keep_until);
+            let is_used = link.seats.load(SeqCst) > 0 || now < *link.keep_until.lock();
             is_used && !link.is_closing(lane)
         });
         !open.is_empty()
@@ -151,7 +151,7 @@ impl Seat {
 
 impl Drop for Seat {
     fn drop(&mut self) {
-        *lock(&self.link.keep_until) = Instant::now() + self.keep;
+        *self.link.keep_until.lock() = Instant::now() + self.keep;
         self.link.seats.fetch_sub(1, SeqCst);
     }
 }

@@ -4,16 +4,15 @@
 //! no other can use up.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::limits::VIEWER_TURN;
 use model::{DistributionName, Party};
+use parking_lot::Mutex;
 use ports::OriginError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time;
-
-use super::lock;
 
 /// For whom a slot is taken.
 pub(crate) struct User {
@@ -90,19 +89,19 @@ impl Slots {
 
     /// Forgets the addresses and sites that have no slot and wait for none.
     pub(super) fn sweep(&self) {
-        lock(&self.parties).retain(|_, share| Arc::strong_count(share) > 1);
-        lock(&self.reserves).retain(|_, reserve| Arc::strong_count(reserve) > 1);
+        self.parties.lock().retain(|_, share| Arc::strong_count(share) > 1);
+        self.reserves.lock().retain(|_, reserve| Arc::strong_count(reserve) > 1);
     }
 
     fn reserve_of(&self, user: &User) -> Arc<Semaphore> {
-        let mut reserves = lock(&self.reserves);
+        let mut reserves = self.reserves.lock();
         let reserve = reserves.entry(user.site.clone());
         Arc::clone(reserve.or_insert_with(|| Semaphore::new(self.reserved).into()))
     }
 
     fn share_of(&self, party: Party) -> Option<Arc<Semaphore>> {
         (party != Party::NOBODY).then(|| {
-            let mut parties = lock(&self.parties);
+            let mut parties = self.parties.lock();
             let share = parties.entry(party).or_insert_with(|| Semaphore::new(self.share).into());
             Arc::clone(share)
         })

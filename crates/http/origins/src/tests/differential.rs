@@ -1,16 +1,14 @@
 //! Our client beside hyper's, on generated responses that arrive in random pieces. Set `SEED=n` for
 //! other responses.
 
-use std::sync::Mutex;
-
 use http::Version;
 use http::header::{CONTENT_LENGTH, TRANSFER_ENCODING};
 use http_body::Body as _;
 use http_body_util::{BodyExt, Empty};
 use http_core::framing::{self, Length};
-use http_core::lock;
 use http_core::scan::Scan;
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use ports::Origins;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -83,7 +81,7 @@ async fn hyper_reads_the_same_wherever_we_accept_a_response() {
             mutate(&mut response, &mut rng);
         }
         let shown = format!("SEED={seed}, case {case}: {method} {}", response.escape_ascii());
-        *lock(&script) = split(&response, &mut rng);
+        *script.lock() = split(&response, &mut rng);
         let ours = read_ours(&outbound, &stage, method.clone()).await;
         if !has_strict_heads(&response) {
             assert_eq!(ours.head, None, "{shown}");
@@ -165,7 +163,7 @@ fn split(mut response: &[u8], rng: &mut SmallRng) -> Vec<Vec<u8>> {
 /// An origin that answers with the pieces in `script`, and closes.
 async fn scripted(script: Arc<Mutex<Vec<Vec<u8>>>>) -> Stage {
     let mut stage = stage(move |_, mut stream| {
-        let pieces = std::mem::take(&mut *lock(&script));
+        let pieces = std::mem::take(&mut *script.lock());
         async move {
             stream.set_nodelay(true).unwrap();
             read_until(&mut stream, "\r\n\r\n").await;
@@ -188,9 +186,9 @@ async fn read_ours(outbound: &Outbound, stage: &Stage, method: Method) -> Readin
     let interims = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&interims);
     let mut request = to_origin(method, "/", Body::Empty);
-    request.interim = Some(Arc::new(move |status, headers| lock(&seen).push((status, headers))));
+    request.interim = Some(Arc::new(move |status, headers| seen.lock().push((status, headers))));
     let answer = outbound.fetch(&stage.origin, request).await;
-    let mut reading = Reading { interims: lock(&interims).clone(), ..Reading::default() };
+    let mut reading = Reading { interims: interims.lock().clone(), ..Reading::default() };
     let Ok(answer) = answer else { return reading };
     reading.head = Some((answer.status, answer.headers, answer.body.bytes()));
     let mut body = answer.body.into_stream();
@@ -221,10 +219,10 @@ async fn read_hypers(response: &[u8], method: Method) -> Reading {
     let seen = Arc::clone(&interims);
     let mut request = http::Request::builder().method(method).body(Empty::<Bytes>::new()).unwrap();
     hyper::ext::on_informational(&mut request, move |head| {
-        lock(&seen).push((head.status(), head.headers().clone()));
+        seen.lock().push((head.status(), head.headers().clone()));
     });
     let response = sender.send_request(request).await;
-    let mut reading = Reading { interims: lock(&interims).clone(), ..Reading::default() };
+    let mut reading = Reading { interims: interims.lock().clone(), ..Reading::default() };
     let Ok((head, body)) = response.map(http::Response::into_parts) else { return reading };
     reading.head = Some((head.status, head.headers, body.size_hint().exact()));
     reading.body = body.collect().await.ok().map(|body| {

@@ -102,7 +102,7 @@ async fn a_silent_connection_does_not_keep_the_door_open() {
 #[tokio::test(start_paused = true)]
 async fn a_request_that_takes_too_long_does_not_keep_the_door_open() {
     let backend = FakeBackend::new();
-    *backend.hangs.lock().unwrap() = true;
+    *backend.hangs.lock() = true;
     let (address, stop, door) = opened(Arc::clone(&backend)).await;
     let mut caller = TcpStream::connect(address).await.unwrap();
     let question = b"DELETE /v1/nodes/beta HTTP/1.1\r\nHost: localhost\r\n\r\n";

@@ -5,11 +5,11 @@
 //! each scrape, so the series of a deleted distribution disappear with it.
 
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
 
 use flow::Light;
 use http::StatusCode;
 use model::Tier;
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
@@ -71,7 +71,7 @@ pub(super) struct Origins(Mutex<Vec<OriginReading>>);
 
 impl Origins {
     pub(super) fn set(&self, readings: Vec<OriginReading>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = readings;
+        *self.0.lock() = readings;
     }
 }
 
@@ -80,7 +80,7 @@ type Sample<'a> = (Vec<(&'static str, &'a str)>, u64);
 
 impl Collector for Origins {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
-        let all = &**self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = &**self.0.lock();
         let mut counter = |name, help, samples: Vec<Sample<'_>>| {
             let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
             samples.iter().try_for_each(|(labels, value)| {

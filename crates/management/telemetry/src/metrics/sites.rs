@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
 
 use model::sort;
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
 use prometheus_client::metrics::MetricType::{Counter, Gauge, Histogram};
@@ -30,13 +30,13 @@ impl Sites {
         sort::ascending(&mut expiries);
         expiries.dedup();
         expiries.truncate(EXPIRIES_MAX);
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = (totals, expiries, problems);
+        *self.0.lock() = (totals, expiries, problems);
     }
 }
 
 impl Collector for Sites {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let (sites, expiries, problems) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (sites, expiries, problems) = &*self.0.lock();
         let mut counters = |name, help, label, values: &[&str], counts: fn(&Totals) -> Vec<u64>| {
             let mut family = encoder.encode_descriptor(name, help, None, Counter)?;
             for (site, totals) in sites {

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use model::sort;
+use parking_lot::Mutex;
 
 /// URLs that are counted.
 const COUNTERS: usize = 256;
@@ -54,7 +54,7 @@ impl Popular {
 
     /// Counts so many `hits`.
     pub(super) fn count(&self, stem: u64, hits: u32, now: Duration) {
-        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.counts.lock();
         counts.all += hits;
         *counts.of.entry(stem).or_default() += hits;
         if counts.of.len() > COUNTERS {

@@ -103,9 +103,9 @@ async fn obey(group: &Group, view: &Seats, step: Step) -> Result<(), ChangeError
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
-    use std::sync::RwLock;
 
     use model::{Instance, Region};
+    use parking_lot::RwLock;
     use tokio::time::Instant;
 
     use super::*;
@@ -122,7 +122,7 @@ mod tests {
     impl Roster for Town {
         fn candidates(&self) -> Vec<Candidate> {
             let region: Region = "town".parse().unwrap();
-            let dead = self.dead.read().unwrap();
+            let dead = self.dead.read();
             let candidate = |instance: &Instance| Candidate {
                 instance: *instance,
                 region: region.clone(),
@@ -130,7 +130,7 @@ mod tests {
                 service: Service::Active,
                 claims_vote: false,
                 alive: !dead.contains(instance),
-                since: *self.since.read().unwrap(),
+                since: *self.since.read(),
                 tolerates_distance: true,
             };
             self.everybody.iter().map(candidate).collect()
@@ -162,8 +162,8 @@ mod tests {
         assert_eq!(role.voters, [Instance(1), Instance(2), Instance(3)]);
 
         let lost = nodes.remove(2);
-        *roster.since.write().unwrap() = clock();
-        roster.dead.write().unwrap().insert(lost.me);
+        *roster.since.write() = clock();
+        roster.dead.write().insert(lost.me);
         links.cut(lost.me);
         let early = clock().plus(rules.gone_after);
         let replaced = [Instance(1), Instance(2), Instance(4)];

@@ -1,10 +1,9 @@
 //! The server side of Raft messages.
 
-use std::sync::{MutexGuard, PoisonError};
-
 use bytes::Bytes;
 use model::Instance;
 use openraft::raft::VoteRequest;
+use parking_lot::MutexGuard;
 use tokio::time::Instant;
 use wire::gossip::LogFault;
 
@@ -94,6 +93,6 @@ impl Group {
     }
 
     fn assembly(&self) -> MutexGuard<'_, Assembly> {
-        self.inner.assembly.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.assembly.lock()
     }
 }

@@ -5,8 +5,8 @@
 //! Other I/O errors need an operator: the kernel may show data that it failed to write, so reading
 //! the log again proves nothing.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
@@ -101,7 +101,7 @@ impl Group {
         let disk = Disk::open(&options.directory).await?;
         let (session, journal) = Session::begin(disk, &options, &inner.ports, &inner.roles).await?;
         let session = Arc::new(session);
-        *inner.session.write().unwrap_or_else(PoisonError::into_inner) = session.clone();
+        *inner.session.write() = session.clone();
         inner.journal.continue_with(&journal);
         session.raft.runtime_config().elect(!self.stands_aside());
         if inner.retired.load(Ordering::Acquire) {

@@ -1,10 +1,11 @@
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use control::{Envelope, Times};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, pending, ready};
 use model::{Member, Secret, Tiers};
+use parking_lot::Mutex;
 use wire::codec;
 use wire::log::Entry;
 
@@ -39,7 +40,7 @@ struct Log {
 impl Log {
     /// Commits `command` under an id that no other entry has.
     fn commit(&self, command: Command) -> (LogPosition, Bytes) {
-        let mut entries = self.entries.lock().unwrap();
+        let mut entries = self.entries.lock();
         let position = LogPosition::new(0, entries.len() as u64 + 1);
         let envelope = Envelope::new(CommandId(position.index().into()), command);
         let leader = "leader".parse().unwrap();
@@ -110,7 +111,7 @@ impl Process {
     /// Lets the node apply the log and act on it, a few times. It applies its own entries late.
     fn run(&mut self) {
         for _ in 0..3 {
-            let entries = self.log.entries.lock().unwrap().clone();
+            let entries = self.log.entries.lock().clone();
             self.node.replica.apply(LogPosition::new(0, 1), &entries).unwrap();
             for _ in 0..5 {
                 assert!((&mut self.tasks).now_or_never().is_none());

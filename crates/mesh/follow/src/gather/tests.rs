@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, poll_fn, ready};
 use model::limits::{CHANGES_INTERVAL, CHANGES_TOTAL_MAX, CHANGES_WAIT, PURGE_WAIT};
 use model::{Distribution, Effect, Instance, Member, Moment, Path, Scope, Secret, Tiers};
+use parking_lot::Mutex;
 use wire::codec;
 use wire::log::Entry;
 
@@ -24,7 +25,7 @@ struct Clock(Arc<Mutex<Duration>>, Arc<AtomicU64>);
 
 impl Host for Clock {
     fn now(&self) -> Moment {
-        Moment::at(*self.0.lock().unwrap())
+        Moment::at(*self.0.lock())
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
@@ -47,7 +48,7 @@ struct Voters {
 
 impl Voters {
     fn commit(&self, entry: Bytes) -> (LogPosition, Bytes) {
-        let mut entries = self.entries.lock().unwrap();
+        let mut entries = self.entries.lock();
         entries.push(entry.clone());
         let position = LogPosition::new(0, entries.len() as u64);
         (position, self.log.apply(position, &[entry]).unwrap().remove(0))
@@ -132,11 +133,11 @@ impl Edge {
                 if !self.lags {
                     let (entries, replica) = (self.voters.entries.lock(), &self.node.replica);
                     let applied = replica.applied().index();
-                    let rest = &entries.unwrap()[applied as usize..];
+                    let rest = &entries[applied as usize..];
                     replica.apply(LogPosition::new(0, applied + 1), rest).unwrap();
                 }
             }
-            *self.clock.0.lock().unwrap() += TICK;
+            *self.clock.0.lock() += TICK;
         }
     }
 

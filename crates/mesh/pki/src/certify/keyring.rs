@@ -6,11 +6,12 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, RwLock};
+use std::sync::Arc;
 
 use adapters::secrets::VoterSecret;
 use follow::Peer;
 use futures_util::future::BoxFuture;
+use parking_lot::RwLock;
 use transport::{Authority, TransportError};
 use wire::enrol::{Certified, Certify, SigningKey};
 
@@ -45,7 +46,7 @@ impl Keyring {
 
     /// The authority, if its key is here.
     pub fn authority(&self) -> Option<Arc<Authority>> {
-        self.held.read().expect("nothing panics while it is held").clone()
+        self.held.read().clone()
     }
 
     fn keep(&self, sent: SigningKey) -> anyhow::Result<()> {
@@ -68,7 +69,7 @@ impl Keyring {
     }
 
     fn replace(&self, authority: Option<Arc<Authority>>) {
-        *self.held.write().expect("nothing panics while it is held") = authority;
+        *self.held.write() = authority;
     }
 }
 

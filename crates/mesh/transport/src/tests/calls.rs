@@ -44,7 +44,7 @@ async fn sixty_four_calls_share_one_connection() {
     for (at, answer) in answers.into_iter().enumerate() {
         assert_eq!(answer.unwrap(), vec![at as u8; 512]);
     }
-    let noted = mesh.book.noted.lock().unwrap();
+    let noted = mesh.book.noted.lock();
     let names: Vec<&str> = noted.iter().map(|peer| peer.name.as_str()).collect();
     assert_eq!(names.len(), 2, "each side notes the other once: {names:?}");
 }
@@ -57,7 +57,7 @@ async fn a_node_at_a_seed_address_is_identified() {
     assert_eq!((peer.name.as_str(), peer.region.as_str()), ("two", "eu"));
     assert_eq!(peer.tiers, Tiers::only(Tier::Shield));
     assert_eq!((peer.instance.0, peer.address), (1, two.links.local_addr()));
-    let noted = mesh.book.noted.lock().unwrap();
+    let noted = mesh.book.noted.lock();
     assert!(noted.iter().any(|peer| peer.address == one.links.local_addr()), "{noted:?}");
 }
 
@@ -132,7 +132,7 @@ async fn a_panic_costs_its_own_call_only() {
     let lost = call(&one, &named("two"), Kind::Submit, "panic".into()).await;
     assert!(matches!(lost, Err(LinkError::Broken)), "{lost:?}");
     call(&one, &named("two"), Kind::Submit, "x".into()).await.unwrap();
-    assert_eq!(mesh.book.noted.lock().unwrap().len(), 2, "on the same connection");
+    assert_eq!(mesh.book.noted.lock().len(), 2, "on the same connection");
 }
 
 #[tokio::test]
@@ -202,7 +202,7 @@ async fn private_address_is_used_only_if_that_node_answers_there() {
     let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     mesh.book.write("near", silent.local_addr().unwrap());
     let private = near.links.local_addr();
-    mesh.book.private.lock().unwrap().extend([
+    mesh.book.private.lock().extend([
         (silent.local_addr().unwrap(), ("near".parse().unwrap(), private)),
         (far.links.local_addr(), ("far".parse().unwrap(), private)),
     ]);
@@ -217,7 +217,7 @@ async fn call_back_comes_from_a_new_port_and_checks_who_answers() {
     let peer = one.links.identify(&named("two")).await.unwrap();
     assert!(!one.links.reaches(&peer, other.links.local_addr()).await);
     assert!(one.links.reaches(&peer, two.links.local_addr()).await);
-    let noted = mesh.book.noted.lock().unwrap();
+    let noted = mesh.book.noted.lock();
     let mut calls = noted.iter().filter(|it| it.name.as_str() == "one");
     assert!(calls.any(|it| it.address != one.links.local_addr()));
 }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::{Instance, NodeName, Tiers};
+use parking_lot::Mutex;
 use quinn::{Connection, Endpoint};
 use tokio::sync::mpsc;
 use wire::hello::Kind;
@@ -120,21 +121,21 @@ pub(crate) struct Book {
 
 impl Book {
     pub(crate) fn write(&self, name: &str, address: SocketAddr) {
-        self.addresses.lock().unwrap().insert(name.parse().unwrap(), address);
+        self.addresses.lock().insert(name.parse().unwrap(), address);
     }
 }
 
 impl Directory for Book {
     fn address_of(&self, name: &NodeName) -> Option<SocketAddr> {
-        self.addresses.lock().unwrap().get(name).copied()
+        self.addresses.lock().get(name).copied()
     }
 
     fn private_address(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr)> {
-        self.private.lock().unwrap().get(&address).cloned()
+        self.private.lock().get(&address).cloned()
     }
 
     fn welcomes(&self, peer: &PeerIdentity) -> Result<(), Refused> {
-        match self.revoked.lock().unwrap().iter().any(|name| name == peer.name.as_str()) {
+        match self.revoked.lock().iter().any(|name| name == peer.name.as_str()) {
             true => Err(Refused(format!("{} was revoked", peer.name))),
             false => Ok(()),
         }
@@ -142,7 +143,7 @@ impl Directory for Book {
 
     fn note(&self, peer: &PeerIdentity, from: SocketAddr) {
         assert_eq!(peer.address, from);
-        self.noted.lock().unwrap().push(peer.clone());
+        self.noted.lock().push(peer.clone());
     }
 }
 

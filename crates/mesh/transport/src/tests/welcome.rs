@@ -140,7 +140,7 @@ async fn a_revoked_node_is_refused_and_loses_its_connections() {
     call(&one, "two", Kind::Submit).await.unwrap();
     call(&two, "one", Kind::Submit).await.unwrap();
     two.links.prepare(&one.seed()).await.unwrap();
-    mesh.book.revoked.lock().unwrap().push("two".into());
+    mesh.book.revoked.lock().push("two".into());
     one.links.review();
     for (from, to) in [(&one, "two"), (&two, "one")] {
         loop {

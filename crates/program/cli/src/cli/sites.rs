@@ -4,14 +4,14 @@
 //! are, and the second parse gives the commands these names.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
 use clap::{Arg, Command};
 use manage::view::DomainSite;
 use model::{DistributionName, Host, Invalid};
-use serve::lock;
+use parking_lot::Mutex;
 
 use crate::client::Admin;
 
@@ -36,14 +36,14 @@ impl SiteDomains {
 
     /// Finds the sites. Returns whether there was any domain.
     pub(super) async fn resolve(&self, admin: &Admin) -> anyhow::Result<bool> {
-        let domains = Vec::from_iter(lock(&self.0).keys().cloned());
+        let domains = Vec::from_iter(self.0.lock().keys().cloned());
         for domain in &domains {
             let found = admin.get::<DomainSite>(&format!("/v1/domains/{domain}"), TIMEOUT).await;
             let site = found.context("--site: the domain cannot be looked up")?.site;
             let site = site.with_context(|| {
                 format!("--site: no site has the domain {domain}: `shoal get sites` lists them")
             })?;
-            lock(&self.0).insert(domain.clone(), Some(site));
+            self.0.lock().insert(domain.clone(), Some(site));
         }
         Ok(!domains.is_empty())
     }
@@ -52,7 +52,7 @@ impl SiteDomains {
         given.to_ascii_lowercase().parse().or_else(|error| {
             let domain =
                 Host::from_input(given).ok().filter(|_| given.contains('.')).ok_or(error)?;
-            lock(&self.0).entry(domain).or_default().clone().map_or_else(|| "unknown".parse(), Ok)
+            self.0.lock().entry(domain).or_default().clone().map_or_else(|| "unknown".parse(), Ok)
         })
     }
 }

@@ -1,9 +1,10 @@
 //! Viewers that send requests to every edge while nodes are killed. None of them may see an error.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -52,7 +53,7 @@ impl Load {
     pub(super) async fn end(mut self) -> Seen {
         self.stop.cancel();
         while self.viewers.join_next().await.is_some() {}
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.seen.lock().clone()
     }
 }
 
@@ -70,7 +71,7 @@ async fn visit(edge: SocketAddr, name: String, seen: Arc<Mutex<Seen>>) {
             Err(error) => Some(format!("{path} at {edge}: {error:#}")),
         };
         {
-            let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut seen = seen.lock();
             seen.requests += 1;
             seen.slowest = seen.slowest.max(began.elapsed());
             seen.failures.extend(failure);

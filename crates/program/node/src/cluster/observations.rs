@@ -5,14 +5,14 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use follow::{Replica, join_all};
 use machine::Machine;
 use membership::Gossip;
 use model::{Moment, sort};
-use serve::lock;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use transport::{Links, PeerIdentity};
 use wire::observation::Observation;
@@ -124,7 +124,7 @@ impl Observer {
             return;
         }
         let skew = Skew::of(readings);
-        *lock(&self.skew) = skew;
+        *self.skew.lock() = skew;
         let correction = skew.filter(|it| it.is_outvoted).map(|it| it.offset_ms);
         http_core::clock::correct(correction);
     }

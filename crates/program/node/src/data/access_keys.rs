@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use adapters::secrets::VoterSecret;
 use anyhow::Context;
@@ -21,6 +21,7 @@ use model::purging::Digest;
 use model::sort::CollectTree;
 use model::token::SigningSecret;
 use offload::spawn_blocking;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::data::directory;
 
@@ -86,7 +87,7 @@ impl AccessKeys {
     }
 
     fn held(&self) -> MutexGuard<'_, Secrets> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        self.held.lock()
     }
 }
 

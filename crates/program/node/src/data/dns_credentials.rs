@@ -5,7 +5,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use adapters::secrets::VoterSecret;
 use anyhow::Context;
@@ -18,7 +18,7 @@ use model::FieldValue;
 use model::dns_provider::DnsProvider;
 use model::origin::SecretValue;
 use offload::spawn_blocking;
-use serve::lock;
+use parking_lot::Mutex;
 use wire::dns::KeepDnsCredentials;
 
 use crate::data::directory;
@@ -57,7 +57,7 @@ impl DnsCredentials {
     }
 
     pub(crate) fn of(&self, provider: &DnsProvider) -> Option<SecretValue> {
-        lock(&self.held).iter().find(|it| provider.accepts(it)).cloned()
+        self.held.lock().iter().find(|it| provider.accepts(it)).cloned()
     }
 
     /// Stores those of `offered` that belong to a provider. Returns whether all are stored.
@@ -79,7 +79,7 @@ impl DnsCredentials {
     async fn change(&self, change: Change) -> bool {
         let (held, data_dir) = (self.held.clone(), self.data_dir.clone());
         let written = spawn_blocking(move || {
-            let mut held = lock(&held);
+            let mut held = held.lock();
             let mut next = held.clone();
             change(&mut next);
             match next.is_empty() {
@@ -105,7 +105,7 @@ impl VoterSecret for DnsCredentials {
 
     fn refresh(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            if lock(&self.held).is_empty() {
+            if self.held.lock().is_empty() {
                 return;
             }
             let follow = self.follow.clone();
@@ -120,14 +120,14 @@ impl VoterSecret for DnsCredentials {
     }
 
     fn version(&self) -> Option<u64> {
-        let held = lock(&self.held);
+        let held = self.held.lock();
         let mut hasher = DefaultHasher::new();
         lines(&held).hash(&mut hasher);
         (!held.is_empty()).then(|| hasher.finish())
     }
 
     fn deliver<'a>(&'a self, peer: &'a Peer) -> BoxFuture<'a, bool> {
-        let mut credentials = lock(&self.held).clone();
+        let mut credentials = self.held.lock().clone();
         credentials.retain(|it| is_used(&self.follow.replica.state(), it));
         // Gossip is only what a node says of itself.
         let is_voter = self.group.role().voters.contains(&peer.instance);

@@ -1,9 +1,9 @@
 //! The problems that notifications were told of, so that a restart repeats none and forgets no end.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use manage::Incidents;
+use parking_lot::Mutex;
 use wire::incidents::Incident;
 
 use crate::data::directory;
@@ -26,7 +26,7 @@ impl IncidentsFile {
 
     /// Adds `more`, and returns all. Blocks.
     pub(crate) fn merge(&self, more: Vec<Incident>) -> Vec<Incident> {
-        let mut incidents = self.incidents.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut incidents = self.incidents.lock();
         let before = incidents.to_vec();
         incidents.merge(more);
         let all = incidents.to_vec();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::Command;
@@ -13,9 +13,9 @@ use machine::Machine;
 use model::dns::{DnsRecord, DomainReport, DomainState, NameServerReport, RecordType};
 use model::dns_provider::ProviderKind;
 use model::{Host, Moment};
+use parking_lot::{Mutex, MutexGuard};
 use pki::commit::commit;
 use placement::routing::{AddressSelector, EdgeSurvey, Hold};
-use serve::lock;
 
 use super::Provider;
 use super::challenges::Progress;
@@ -108,7 +108,7 @@ impl Domain {
     }
 
     pub(super) fn status(&self) -> MutexGuard<'_, Status> {
-        lock(&self.status)
+        self.status.lock()
     }
 
     pub(super) fn client(&self) -> Result<&Client, SyncError> {

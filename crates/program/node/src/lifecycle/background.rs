@@ -2,7 +2,7 @@
 //! removal of purged copies.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -71,7 +71,7 @@ pub(crate) fn start(
     endless(hear_failures(links.clone(), neighbours.clone()).boxed());
     endless(belonging::review(links.clone(), replica.clone()).boxed());
     endless(ways::keep(links.clone(), neighbours.clone(), me.clone()).boxed());
-    let picked = services.picked.lock().unwrap_or_else(PoisonError::into_inner).take();
+    let picked = services.picked.lock().take();
     if let Some(picked) = picked.filter(|_| config.cache.canary) {
         endless(canary.clone().watch(picked, follow.clone()).boxed());
     }

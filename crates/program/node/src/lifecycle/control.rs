@@ -1,12 +1,13 @@
 //! What operators ask of a running process, by signal or through the admin API: reload, restart
 //! and stop.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use machine::Machine;
 use manage::NodeSetup;
 use manage::view::{Process, Reloaded};
 use offload::spawn_blocking;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
@@ -164,7 +165,7 @@ impl Control {
     }
 
     fn sockets(&self) -> MutexGuard<'_, Sockets> {
-        self.sockets.lock().unwrap_or_else(PoisonError::into_inner)
+        self.sockets.lock()
     }
 }
 

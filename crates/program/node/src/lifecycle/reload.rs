@@ -2,10 +2,11 @@
 //!
 //! Everything that can fail comes first, so a mistake changes nothing.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use manage::view::Reloaded;
+use parking_lot::Mutex;
 use pki::certificates::Supply;
 use relay::LocalOrigins;
 use tokio::sync::watch;
@@ -50,7 +51,7 @@ pub(crate) struct Reloader {
 impl Reloader {
     /// Reads the settings again. Blocks.
     pub(crate) fn reload(&self) -> anyhow::Result<Reloaded> {
-        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = self.latest.lock();
         let config = self.started.source.load_again()?;
         let files = Files::read_all(&config)?;
         // The port stays where it is until a restart, and must not lose its token.

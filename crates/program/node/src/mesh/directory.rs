@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use follow::Replica;
 use membership::{Addresses, Neighbours};
 use model::NodeName;
 use model::limits::MEMBERS_MAX;
-use serve::lock;
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::SetOnce;
 use transport::{PeerIdentity, Refused};
 use wire::introduction::{Introduction, LogSummary};
@@ -60,12 +60,12 @@ impl Directory {
 
     /// From now on, peers are told that this node is reached at `own`.
     pub(crate) fn advertise(&self, own: OwnAddress) {
-        *lock(&self.own_address) = Some(own);
+        *self.own_address.lock() = Some(own);
     }
 
     /// Records the private address of the node `name`, or that it has none.
     pub(crate) fn note_private(&self, name: &NodeName, address: Option<SocketAddr>) {
-        let mut all = lock(&self.private);
+        let mut all = self.private.lock();
         all.remove(name);
         if all.len() < MEMBERS_MAX {
             all.extend(address.map(|address| (name.clone(), address)));
@@ -75,14 +75,14 @@ impl Directory {
     /// The private addresses of the members.
     pub(crate) fn private_addresses(&self) -> BTreeMap<NodeName, SocketAddr> {
         let state = self.replica.state();
-        let mut all = lock(&self.private).clone();
+        let mut all = self.private.lock().clone();
         all.retain(|name, _| state.member(name).is_some());
         all
     }
 
     /// The members that share no protocol with this node, and the remedy.
     pub(crate) fn incompatible(&self) -> BTreeMap<NodeName, String> {
-        lock(&self.incompatible).clone()
+        self.incompatible.lock().clone()
     }
 
     /// Waits until a member of a mesh connects while this node has no log; returns its address.
@@ -101,7 +101,7 @@ impl Directory {
         let Some(Introduction { address, .. }) = peer.introduction else {
             return state.member(&peer.name).map_or(peer.address, |member| member.address);
         };
-        let mut addresses = self.addresses.write().unwrap_or_else(PoisonError::into_inner);
+        let mut addresses = self.addresses.write();
         addresses.note(&state, &peer.name, peer.instance, address);
         address
     }
@@ -142,7 +142,7 @@ impl Directory {
     }
 
     fn heard(&self) -> MutexGuard<'_, HashMap<NodeName, Heard>> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+        self.heard.lock()
     }
 
     /// From now on, a connection to or from a peer shows that it is alive.
@@ -153,18 +153,18 @@ impl Directory {
 
 impl transport::Directory for Directory {
     fn address_of(&self, name: &NodeName) -> Option<SocketAddr> {
-        let addresses = self.addresses.read().unwrap_or_else(PoisonError::into_inner);
+        let addresses = self.addresses.read();
         let known = addresses.of(&self.replica.state(), name);
         known.or_else(|| self.heard().get(name).map(|heard| heard.address))
     }
 
     fn introduction(&self) -> Option<Introduction> {
-        let own = (*lock(&self.own_address))?;
+        let own = (*self.own_address.lock())?;
         Some(Introduction { address: own.advertised, log: self.log(), private: own.private() })
     }
 
     fn private_address(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr)> {
-        let all = lock(&self.private).clone();
+        let all = self.private.lock().clone();
         all.into_iter().find(|(name, _)| self.address_of(name) == Some(address))
     }
 
@@ -181,12 +181,12 @@ impl transport::Directory for Directory {
 
     fn note_incompatible(&self, name: &NodeName, remedy: &str) {
         if self.replica.state().member(name).is_some() {
-            lock(&self.incompatible).insert(name.clone(), remedy.to_owned());
+            self.incompatible.lock().insert(name.clone(), remedy.to_owned());
         }
     }
 
     fn note(&self, peer: &PeerIdentity, from: SocketAddr) {
-        lock(&self.incompatible).remove(&peer.name);
+        self.incompatible.lock().remove(&peer.name);
         let mut heard = self.heard();
         if heard.len() < MEMBERS_MAX || heard.contains_key(&peer.name) {
             let seen = Heard { address: from, issued: peer.issued() };

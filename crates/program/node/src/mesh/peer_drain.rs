@@ -5,12 +5,12 @@
 //! a pause is short. If connections are left then, it ends until these have, and begins again.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use relay::Relay;
-use serve::lock;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::members::{PAUSE_TIMEOUT, PauseRelay};
 
@@ -99,7 +99,7 @@ impl PeerDrain {
 
 impl Streams {
     pub(crate) fn open(self: &Arc<Self>) -> OpenStream {
-        let (last, open) = &mut *lock(&self.0);
+        let (last, open) = &mut *self.0.lock();
         *last += 1;
         open.insert(*last);
         OpenStream(self.clone(), *last)
@@ -107,20 +107,20 @@ impl Streams {
 
     /// Waits for the end of those that are open now.
     pub(crate) async fn present_ended(&self) {
-        let last = lock(&self.0).0;
-        while lock(&self.0).1.first().is_some_and(|first| *first <= last) {
+        let last = self.0.lock().0;
+        while self.0.lock().1.first().is_some_and(|first| *first <= last) {
             sleep(POLL).await;
         }
     }
 
     fn has_had_any(&self) -> bool {
-        lock(&self.0).0 > 0
+        self.0.lock().0 > 0
     }
 }
 
 impl Drop for OpenStream {
     fn drop(&mut self) {
-        lock(&self.0.0).1.remove(&self.1);
+        self.0.0.lock().1.remove(&self.1);
     }
 }
 

@@ -50,7 +50,7 @@ pub(super) fn own_problems(node: &Sources) -> OwnProblems {
             format!("the traffic history of {name} is incomplete: {cause}"),
         );
     }
-    let skew = *serve::lock(&node.clock_skew);
+    let skew = *node.clock_skew.lock();
     report.problems.extend(skew.map(|it| (format!("clock/{name}"), it.describe(name))));
     for disk in node.store.disks() {
         let Condition::Resting(cause) = disk.condition else { continue };

@@ -6,13 +6,14 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use follow::nodes::Handlers;
 use machine::Machine;
 use model::sort::{self, CollectTree};
 use model::{Member, Moment, NodeName, Region};
+use parking_lot::Mutex;
 use pki::relocation;
 use placement::regions;
 use wire::regions::{Locate, Location, RegionsDigest, Relocate};
@@ -32,7 +33,7 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     let shared = Arc::new((node.member.clone(), Mutex::new(Founder::default())));
     handlers.add(&shared, |shared, request: Locate| async move {
         let (adapters::Node { follow, gossip, .. }, founder) = &*shared;
-        let mut founder = founder.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut founder = founder.lock();
         let state = follow.replica.state();
         let mut peers = follow.members.peers();
         sort::by_key(&mut peers, |peer| !peer.alive);

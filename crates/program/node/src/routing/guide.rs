@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -10,6 +10,7 @@ use follow::Follow;
 use machine::Machine;
 use membership::{Gossip, Neighbours};
 use model::{Distribution, DistributionName, Member, Network, NodeName, PriceClass, Tier};
+use parking_lot::{Mutex, MutexGuard};
 use placement::routing::{
     Apart, Choice, Condition, Edge, EdgeId, Family, Fleet, Here, Known, Last, Place, Ranked, Sight,
     Viewer, is_unreached, watchers,
@@ -86,7 +87,7 @@ impl Learned {
     }
 
     pub(super) fn numbers(&self) -> MutexGuard<'_, Numbers> {
-        self.numbers.lock().unwrap_or_else(PoisonError::into_inner)
+        self.numbers.lock()
     }
 }
 

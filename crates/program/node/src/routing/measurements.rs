@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use machine::Machine;
 use model::{Member, Network, NodeName, Tier, sort};
 use netlink::{Connection, NetlinkError, connections};
 use offload::spawn_blocking;
+use parking_lot::{Mutex, MutexGuard};
 use placement::routing::{Busy, Paths, Recent, Samples};
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
@@ -122,7 +123,7 @@ impl Measurements {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inside> {
-        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inside.lock()
     }
 }
 

@@ -2,7 +2,7 @@
 //! time for each distribution, so that guesses at one site delay no other by more than one hash.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::thread::available_parallelism;
 
 use futures_util::FutureExt;
@@ -11,6 +11,7 @@ use model::DistributionName;
 use model::limits::rules::PASSWORD_CHECKS_MAX;
 use model::rule::{JwtAlgorithm, PasswordHash};
 use offload::spawn_blocking;
+use parking_lot::Mutex;
 use policy::rules::jwt::Token;
 use ports::JwtKey;
 use tokio::sync::Semaphore;
@@ -31,7 +32,7 @@ impl Default for Authenticator {
 
 impl Authenticator {
     fn queue(&self, site: &DistributionName) -> Option<Arc<Semaphore>> {
-        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queues = self.queues.lock();
         queues.retain(|_, queue| queue.strong_count() > 0);
         let queue =
             queues.get(site).and_then(Weak::upgrade).unwrap_or_else(|| Semaphore::new(1).into());

@@ -1,7 +1,7 @@
 //! Runs the blocking calls of the traffic history, and copies it to another node.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use follow::Follow;
@@ -9,6 +9,7 @@ use follow::nodes::Nodes;
 use machine::Machine;
 use model::{DistributionName, NodeName};
 use offload::spawn_blocking;
+use parking_lot::Mutex;
 use telemetry::{History, HistoryError};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
@@ -117,7 +118,7 @@ impl HistoryService {
 
     fn retention(&self) -> Vec<(DistributionName, u32)> {
         let state = self.follow.replica.state();
-        let mut all = http_core::lock(&self.retention);
+        let mut all = self.retention.lock();
         all.retain(|name, _| state.distribution(name).is_none());
         all.extend(
             state

@@ -62,7 +62,7 @@ impl Lab {
 
     /// Gives the node `name` this lease.
     pub fn lease(&self, name: &str, granted: Granted) {
-        *self.nodes[name].facts.lease.lock().unwrap() = granted;
+        *self.nodes[name].facts.lease.lock() = granted;
     }
 
     /// Stops renewing the lease of the node `name`.
@@ -73,7 +73,7 @@ impl Lab {
 
     /// Sets whether the voters confirm to the node `name`, once `gate` is open.
     pub fn voters(&self, name: &str, answer: bool, gate: &Gate) {
-        *self.nodes[name].facts.voters.lock().unwrap() = (answer, gate.clone());
+        *self.nodes[name].facts.voters.lock() = (answer, gate.clone());
     }
 
     /// Tells the node `name` of a purge that is not in the log yet.
@@ -89,18 +89,18 @@ impl Lab {
     /// From now on, who waits for a change by a viewer of the node `name` waits until
     /// [`Lab::commit_changes`], and does not time out.
     pub fn hold_changes(&self, name: &str) {
-        *self.nodes[name].facts.changes_applied.lock().unwrap() = Some(Gate::default());
+        *self.nodes[name].facts.changes_applied.lock() = Some(Gate::default());
     }
 
     /// Puts the changes by viewers of the node `name` into the log, and applies them there only.
     pub fn commit_changes(&self, name: &str) {
         let facts = &self.nodes[name].facts;
-        let pending = std::mem::take(&mut *facts.pending.lock().unwrap());
+        let pending = std::mem::take(&mut *facts.pending.lock());
         for command in pending.commands(&SECRET) {
             self.log(command);
         }
         self.catch_up(name);
-        facts.changes_applied.lock().unwrap().take().inspect(|gate| gate.open());
+        facts.changes_applied.lock().take().inspect(|gate| gate.open());
         self.run();
     }
 

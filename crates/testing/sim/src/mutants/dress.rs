@@ -1,10 +1,11 @@
 //! Puts the ports of a mutant in place of a node's own.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use adapters::Ledger;
 use follow::{Cache, Follow, Group, Replica, Shelf};
 use model::Moment;
+use parking_lot::Mutex;
 
 use super::{Mutant, knowledge, leaders, memory, origins, peers, relays};
 use crate::host::Journal;

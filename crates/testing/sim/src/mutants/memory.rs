@@ -4,7 +4,7 @@
 //! in this state.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::Guard;
@@ -14,6 +14,7 @@ use follow::{Replica, Shelf};
 use futures_util::future::BoxFuture;
 use model::limits::CAPACITY_MAX;
 use model::{CacheKey, LogPosition, Member, Moment, NodeName, Tags};
+use parking_lot::{Mutex, MutexGuard};
 use placement::View;
 use ports::{CachedResponse, Entry, Mesh};
 
@@ -167,7 +168,7 @@ pub(super) struct Revived {
 
 impl Reviver {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<CacheKey, Revived>> {
-        self.revived.lock().unwrap_or_else(PoisonError::into_inner)
+        self.revived.lock()
     }
 
     fn is_purged(&self, entry: &Entry) -> bool {

@@ -1,12 +1,13 @@
 //! Mutants of relayed requests.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use model::NodeName;
+use parking_lot::Mutex;
 use ports::{Interim, PeerAnswer, PeerError, Peers, RelayFrames};
 use wire::exchange::Question;
 use wire::query::Request;
@@ -69,6 +70,6 @@ impl Peers for Changed {
         let change = self.change;
         let kept = self.kept.clone();
         let frames = self.inner.relay(to, request);
-        frames.map(move |frame| change(frame, &mut serve::lock(&kept))).boxed()
+        frames.map(move |frame| change(frame, &mut kept.lock())).boxed()
     }
 }

@@ -3,8 +3,7 @@
 //! It counts the real frames, as `wire`, openraft and chitchat encode them, and only during a
 //! measurement.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
+use parking_lot::Mutex;
 use wire::log::{Ask, Down, Told, Up};
 
 use super::{Call, Way};
@@ -136,23 +135,19 @@ pub struct Flow {
 pub(crate) struct Meter(Mutex<Option<Vec<Flow>>>);
 
 impl Meter {
-    fn lock(&self) -> MutexGuard<'_, Option<Vec<Flow>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Starts to count, for this number of nodes.
     pub(crate) fn start(&self, nodes: usize) {
-        *self.lock() = Some(vec![Flow::default(); nodes]);
+        *self.0.lock() = Some(vec![Flow::default(); nodes]);
     }
 
     /// Stops counting, and returns the counts.
     pub(crate) fn stop(&self) -> Vec<Flow> {
-        self.lock().take().unwrap_or_default()
+        self.0.lock().take().unwrap_or_default()
     }
 
     /// Counts a frame of a stream.
     pub(super) fn weigh(&self, way: Way, speech: Speech, frame: &[u8]) {
-        let runs = self.lock().is_some();
+        let runs = self.0.lock().is_some();
         if let Some(traffic) = runs.then(|| purpose(speech, frame)).flatten() {
             self.count(way, traffic, frame.len());
         }
@@ -160,7 +155,7 @@ impl Meter {
 
     /// Counts a message of `bytes`.
     pub(super) fn count(&self, way: Way, traffic: Traffic, bytes: usize) {
-        if let Some(flows) = &mut *self.lock() {
+        if let Some(flows) = &mut *self.0.lock() {
             flows[way.from].sent[traffic as usize].count(bytes);
             flows[way.to].received[traffic as usize].count(bytes);
         }

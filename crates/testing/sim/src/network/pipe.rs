@@ -6,13 +6,14 @@
 
 use std::collections::VecDeque;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::poll_fn;
 use futures_util::{FutureExt, Stream};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::meter::Speech;
 use super::{Network, Way};
@@ -67,7 +68,7 @@ pub(super) fn open(
 
 impl Pipe {
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.lock()
     }
 
     /// Drops all frames that have not arrived by `now`. Both ends notice at the time `found_out`.

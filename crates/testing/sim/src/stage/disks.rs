@@ -2,14 +2,15 @@
 //!
 //! A process that is killed leaves it unchanged, unless the run damages it.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use consensus::MemoryDisk;
 use control::State;
 use follow::Replica;
 use lab::MemoryStore;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::disk::Disk;
 
@@ -71,18 +72,18 @@ impl Disks {
     }
 
     pub(super) fn last_lease(&self) -> MutexGuard<'_, Option<Duration>> {
-        self.last_lease.lock().unwrap_or_else(PoisonError::into_inner)
+        self.last_lease.lock()
     }
 
     pub(super) fn last_state(&self) -> MutexGuard<'_, Option<Arc<State>>> {
-        self.last_state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.last_state.lock()
     }
 
     pub(super) fn raft(&self) -> MutexGuard<'_, MemoryDisk> {
-        self.raft.lock().unwrap_or_else(PoisonError::into_inner)
+        self.raft.lock()
     }
 
     pub(super) fn relapse(&self) -> MutexGuard<'_, Option<MemoryDisk>> {
-        self.relapse.lock().unwrap_or_else(PoisonError::into_inner)
+        self.relapse.lock()
     }
 }

@@ -1,13 +1,14 @@
 //! Losses of disks, and forced recoveries of the mesh after them.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use adapters::{Applied, succession};
 use bytes::Bytes;
 use consensus::Remains;
 use follow::{Replica, Shelf};
 use model::{Instance, LogPosition};
+use parking_lot::Mutex;
 use wire::codec;
 
 use super::Stage;
@@ -53,7 +54,7 @@ impl Stage {
         let noted = found.clone();
         let witness = move |first: LogPosition, entries: &[Bytes]| {
             let places = (first.packed()..).map(LogPosition::from_packed);
-            let mut noted = noted.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut noted = noted.lock();
             noted.extend(places.zip(entries.iter().cloned()));
         };
         let machine = Arc::new(Witnessed { applied: Applied(replica.clone()), witness });
@@ -67,7 +68,7 @@ impl Stage {
         let (at, state) = succession::next_epoch(&known, &lost).expect("a run has few epochs");
         let snapshot = codec::encode(&state);
         remains.found(me, at.packed(), snapshot.clone()).await.expect(OWN);
-        let found = found.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = found.lock();
         self.setting.history.write().note_recovery(at, known.applied(), &found);
         (at, snapshot)
     }

@@ -1,7 +1,6 @@
 //! Nodes that lose their log or get a new address, and how they come back, as in the program.
 
 use std::sync::Arc;
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -65,7 +64,7 @@ impl Stage {
             disks.give_up_log();
             station.replica = Arc::default();
             if self.mutant != Some(Mutant::KeptInstance) {
-                let drawn = self.dice.lock().unwrap_or_else(PoisonError::into_inner).roll();
+                let drawn = self.dice.lock().roll();
                 self.network.change(station.node, |member| member.instance = Instance(drawn));
             }
         }

@@ -27,7 +27,6 @@ use crate::origin::{exchange, unsent};
 use crate::race::{best, within};
 use crate::versioned::lacks_file;
 use crate::world::World;
-use crate::world::health::lock;
 
 /// How often a request that waits looks at the health checks of its member.
 const REVIEW: Duration = Duration::from_millis(500);
@@ -96,7 +95,7 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
                 (has_failed(group, &answered) && !is_shed).then_some(again)
             }
             None => {
-                if origin.is_relayed() || lock(&line.health(origin, &outgoing).ways).has_relay() {
+                if origin.is_relayed() || line.health(origin, &outgoing).ways.lock().has_relay() {
                     unsent::buffer(&mut outgoing.body).await?;
                 }
                 let spare = unsent::keep(&mut outgoing);

@@ -1,12 +1,13 @@
 //! The adaptive limits on the fills from one origin. `flow::adaptive` has the rules.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use flow::adaptive::{AdaptiveLimit, Load, MeshLimit, Request, Share};
 use model::limits::origins::{ORIGIN_QUEUE, ORIGIN_QUEUE_OVERLOADED};
 use model::{Moment, Path};
+use parking_lot::Mutex;
 use ports::Host;
 
 use super::Sight;

@@ -5,19 +5,20 @@
 //! request waits here before it is sent, and keeps its place until the last byte of its response.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use control::State;
 use flow::share::{self, Allotment, Claim, Needs};
 use model::limits::origins::{ORIGIN_QUEUE, STANDINGS_MAX};
 use model::origin::ShieldChoice;
 use model::{DistributionName, LogPosition, Member, Moment, NodeName, Origin, Party, Tier};
+use parking_lot::Mutex;
 use placement::{Seat, View};
 use ports::{Host, Mesh, OriginError};
 
 use crate::shields::Chosen;
-use crate::world::health::{Sight, lock};
+use crate::world::health::Sight;
 use crate::world::permit::OriginPermit;
 
 use super::queue::{Capacity, FillDemand, OriginQueue, Permit};
@@ -121,7 +122,7 @@ impl Limits {
         now: Moment,
     ) -> Option<Arc<Limit>> {
         let requests_max = permit.origin().requests_max?;
-        let mut known = lock(&self.known);
+        let mut known = self.known.lock();
         if known.len() >= STANDINGS_MAX {
             known.retain(|_, all| all.iter().any(SharedLimit::is_in_use));
         }
@@ -166,7 +167,7 @@ impl Limits {
 
     fn find(&self, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;
-        let known = lock(&self.known);
+        let known = self.known.lock();
         known.get(&origin.server())?.iter().find(|it| it.is_for(origin)).map(|it| it.limit.clone())
     }
 }

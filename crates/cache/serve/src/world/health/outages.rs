@@ -11,7 +11,7 @@ use flow::{Admission, Fault};
 use model::{DistributionName, Moment};
 use ports::{Journal, OriginError, OutageChange};
 
-use super::{HealthTable, OriginHealth, Record, lock};
+use super::{HealthTable, OriginHealth, Record};
 
 /// The shortest time between two lines about the cause of one outage.
 const CAUSES_APART: Duration = Duration::from_secs(10);
@@ -79,7 +79,7 @@ pub(super) struct Outcomes {
 impl OriginHealth {
     /// Counts a request, with the cause if it has failed.
     pub(crate) fn note_outcome(&self, failure: Option<String>) {
-        let Outcomes { tally, cause, .. } = &mut lock(&self.record).outcomes;
+        let Outcomes { tally, cause, .. } = &mut self.record.lock().outcomes;
         tally.requests += 1;
         tally.failed += u64::from(failure.is_some());
         tally.ends_well = failure.is_none();
@@ -91,7 +91,7 @@ impl HealthTable {
     /// Judges all origins. This is to be called once in each [`flow::health::REVIEW`].
     pub fn review(&self, now: Moment, journal: &dyn Journal) {
         for (site, health) in self.all() {
-            let Some((change, cause)) = lock(&health.record).review(now) else { continue };
+            let Some((change, cause)) = health.record.lock().review(now) else { continue };
             journal.outage_changed(&OutageChange {
                 site: &site,
                 origin: &health.id,
@@ -104,7 +104,7 @@ impl HealthTable {
     /// The origins that fail, also those of rollouts, functions and followed redirects.
     pub fn outages(&self, now: Moment) -> Vec<Outage> {
         let outages = self.all().into_iter().filter_map(|(site, health)| {
-            let Record { outcomes, checks, breaker, .. } = &*lock(&health.record);
+            let Record { outcomes, checks, breaker, .. } = &*health.record.lock();
             outcomes.health.is_failing().then(|| Outage {
                 site,
                 origin: health.id.clone(),

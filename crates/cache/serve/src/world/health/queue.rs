@@ -1,15 +1,15 @@
 //! Requests that wait for their turn at an origin, under a fixed or an adaptive limit.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use flow::{Priority, Queue};
 use futures_channel::oneshot;
 use futures_util::future::{BoxFuture, Either, select};
 use model::limits::origins::ORIGIN_QUEUE_MAX;
 use model::{Moment, Party};
+use parking_lot::{Mutex, MutexGuard};
 use ports::{Host, OriginError};
 
-use super::lock;
 use crate::buffer::FillBuffer;
 
 /// Decides whether another request may be sent.
@@ -106,7 +106,7 @@ impl<C: Capacity> OriginQueue<C> {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State<C>> {
-        lock(&self.0)
+        self.0.lock()
     }
 }
 

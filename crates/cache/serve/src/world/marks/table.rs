@@ -2,10 +2,11 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use model::{CacheKey, Moment};
+use parking_lot::{Mutex, MutexGuard};
 
 const SHARDS: usize = 16;
 /// Marks in one shard: 65,536 in a table, of about a hundred bytes each.
@@ -99,7 +100,7 @@ impl<K: MarkKey, V: Clone> MarkTable<K, V> {
         let empty = |_| Mutex::new(Shard { marks: HashMap::new(), order: VecDeque::new() });
         let shards = self.0.get_or_init(|| (0..SHARDS).map(empty).collect());
         let [.., last] = key.cache_key().as_bytes();
-        shards[usize::from(*last) % SHARDS].lock().unwrap_or_else(PoisonError::into_inner)
+        shards[usize::from(*last) % SHARDS].lock()
     }
 }
 

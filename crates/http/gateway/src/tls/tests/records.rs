@@ -1,9 +1,8 @@
 //! Large responses over HTTP/2, which are encrypted without passing through the batch.
 
-use std::sync::Mutex;
-
 use bytes::Bytes;
 use h2::client::ResponseFuture;
+use parking_lot::Mutex;
 
 use super::*;
 use crate::tests::writes::Recorded;
@@ -65,7 +64,7 @@ async fn fetch(viewer: Viewer, socket_bytes: usize) -> Vec<usize> {
         }
         assert!(received == body);
     }
-    writes.lock().unwrap().clone()
+    writes.lock().clone()
 }
 
 #[tokio::test]

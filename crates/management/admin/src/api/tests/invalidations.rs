@@ -74,7 +74,7 @@ async fn spellings_that_do_not_fit_are_committed_before_the_purge() {
     for _attempt in 0..2 {
         assert_eq!(purge(&backend, body.clone()).await.status, 200);
     }
-    let taken = backend.taken.lock().unwrap().clone();
+    let taken = backend.taken.lock().clone();
     let [spellings, given, spellings_again, given_again] = &taken[..] else { panic!("{taken:?}") };
     assert_eq!((spellings.level, given.level), (Level::Committed, Level::Fenced));
     assert_eq!((spellings.id, given.id), (spellings_again.id, given_again.id));
@@ -128,7 +128,7 @@ async fn the_receipt_says_who_has_it_and_how_to_ask_again() {
 #[tokio::test]
 async fn a_receipt_tells_what_was_reached_from_what_was_wanted() {
     let backend = FakeBackend::new();
-    *backend.reaches.lock().unwrap() = Level::Committed;
+    *backend.reaches.lock() = Level::Committed;
     let body = json!({ "distribution": "shop", "paths": ["/a"], "wait": "applied" });
     let receipt = purge(&backend, body).await.json();
     assert_eq!((&receipt["level"], &receipt["wanted"]), (&json!("committed"), &json!("applied")));
@@ -294,10 +294,10 @@ async fn a_plan_counts_what_would_go_and_nothing_happens() {
     let read: View = serde_json::from_str(&answer.text).unwrap();
     assert!(matches!(read, View::Plan(plan) if plan.copies == 3));
     assert!(backend.is_untouched());
-    assert_eq!(backend.searched.lock().unwrap().len(), 1);
+    assert_eq!(backend.searched.lock().len(), 1);
     let unknown = json!({ "distribution": "wiki", "all": true, "plan": true });
     purge(&backend, unknown).await.is_problem(404, "no-such-distribution", "wiki");
-    assert_eq!(backend.searched.lock().unwrap().len(), 1);
+    assert_eq!(backend.searched.lock().len(), 1);
 }
 
 #[tokio::test]
@@ -305,7 +305,7 @@ async fn a_purge_says_what_it_removed_if_it_is_asked_to() {
     let backend = FakeBackend::new();
     let plain = json!({ "distribution": "shop", "paths": ["/a"] });
     assert_eq!(purge(&backend, plain).await.json().get("removed"), None);
-    assert!(backend.searched.lock().unwrap().is_empty());
+    assert!(backend.searched.lock().is_empty());
     let counted = json!({ "distribution": "shop", "paths": ["/a"], "count": true });
     let expected = json!({
         "copies": 3,
@@ -314,7 +314,7 @@ async fn a_purge_says_what_it_removed_if_it_is_asked_to() {
         "unfinished": ["beta"],
     });
     assert_eq!(purge(&backend, counted).await.json()["removed"], expected);
-    let searched = backend.searched.lock().unwrap();
+    let searched = backend.searched.lock();
     assert_eq!(searched[0].1, Purpose::Count(LogPosition::new(0, 6)));
 }
 
@@ -330,11 +330,11 @@ async fn a_list_says_how_far_each_purge_has_come_as_far_as_the_leader_can_be_ask
         all.as_array().unwrap().iter().map(|one| one[of].clone()).collect::<Vec<_>>()
     };
     assert_eq!(listed("level").await, ["fenced"; 3]);
-    assert_eq!(backend.asked.lock().unwrap().len(), 1, "earlier purges have come as far");
-    *backend.reaches.lock().unwrap() = Level::Committed;
+    assert_eq!(backend.asked.lock().len(), 1, "earlier purges have come as far");
+    *backend.reaches.lock() = Level::Committed;
     assert_eq!(listed("level").await, ["committed"; 3]);
     assert_eq!(listed("missing").await, [json!(["beta"]), json!(["beta"]), json!(["beta"])]);
-    *backend.is_alone.lock().unwrap() = true;
+    *backend.is_alone.lock() = true;
     assert_eq!(listed("level").await, [json!(null), json!(null), json!(null)]);
 }
 
@@ -385,11 +385,11 @@ async fn a_receipt_can_be_had_afterwards_by_id_or_key() {
         assert_eq!((&now.first_scope, then.sent_at_ms), (&then.first_scope, None));
         assert_eq!(now.sent_at_ms, Some(1_798_028_650_000));
     }
-    *backend.reaches.lock().unwrap() = Level::Committed;
+    *backend.reaches.lock() = Level::Committed;
     let waited = caller.get("/v1/invalidations/deploy-42?wait=applied&timeout_ms=50").await.json();
     assert_eq!(waited["wanted"], "applied");
     assert_eq!(waited["level"], "committed");
-    let asked = backend.asked.lock().unwrap().clone();
+    let asked = backend.asked.lock().clone();
     let millis: Vec<_> = asked.iter().map(|(_, level, time)| (*level, time.as_millis())).collect();
     let now = (Level::Committed, 10_000);
     assert_eq!(millis, [now, now, (Level::Applied, 50)]);
@@ -401,7 +401,7 @@ async fn what_the_leader_cannot_be_asked_is_not_answered_in_its_place() {
     let caller = Caller::of(&backend);
     let body = json!({ "distribution": "shop", "paths": ["/a"], "idempotency_key": "deploy-42" });
     purge(&backend, body).await;
-    *backend.is_alone.lock().unwrap() = true;
+    *backend.is_alone.lock() = true;
     let answer = caller.get("/v1/invalidations/deploy-42?timeout_ms=20").await;
     answer.is_problem(
         503,

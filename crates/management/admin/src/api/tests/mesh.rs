@@ -62,7 +62,7 @@ async fn a_process_that_runs_is_healthy_even_when_it_is_not_ready() {
     let caller = Caller::of(&backend);
     let ready = caller.get("/readyz").await;
     assert_eq!((ready.status.as_u16(), ready.text.as_str()), (200, "ready"));
-    *backend.readiness.lock().unwrap() = Readiness::Waiting("the log is 7 entries away".into());
+    *backend.readiness.lock() = Readiness::Waiting("the log is 7 entries away".into());
     let waiting = caller.get("/readyz").await;
     assert_eq!(
         (waiting.status.as_u16(), waiting.text.as_str()),

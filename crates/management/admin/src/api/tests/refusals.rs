@@ -20,7 +20,7 @@ async fn an_unknown_outcome_is_never_a_success_and_says_how_to_be_sure() {
     let backend = FakeBackend::new();
     let reason = "timed out waiting for a leader".into();
     let unknown = SubmitError::Unknown { id: CommandId(0xbeef), reason };
-    *backend.fails_with.lock().unwrap() = Some(unknown);
+    *backend.fails_with.lock() = Some(unknown);
     let caller = Caller::of(&backend);
     let key = "0000000000000000000000000000beef";
     let body = crate::testing::distribution("wiki", "wiki.example");
@@ -62,11 +62,11 @@ async fn each_refusal_of_the_log_has_its_own_code() {
         (Refusal::NoSuchNode(name), 404, "no-such-node"),
     ] {
         let words = refusal.to_string();
-        *backend.fails_with.lock().unwrap() = Some(SubmitError::Refused(refusal));
+        *backend.fails_with.lock() = Some(SubmitError::Refused(refusal));
         caller.delete("/v1/nodes/beta").await.is_problem(status, code, &words);
     }
     let reason = "the command has 9 bytes, at most 8 fit".to_owned();
-    *backend.fails_with.lock().unwrap() = Some(SubmitError::Unacceptable(reason));
+    *backend.fails_with.lock() = Some(SubmitError::Unacceptable(reason));
     caller.delete("/v1/nodes/beta").await.is_problem(400, "unacceptable", "at most 8 fit");
 }
 

@@ -145,7 +145,7 @@ async fn token_for_one_site_neither_sees_nor_changes_the_other() {
                 for _ in 0..3 {
                     send(&backend, &method, &path, SHOP).await;
                 }
-                let state = backend.state.lock().unwrap();
+                let state = backend.state.lock();
                 assert!(state.distribution(&"blog".parse().unwrap()).is_some(), "{route}");
                 continue;
             }
@@ -171,7 +171,7 @@ async fn expired_revoked_and_unleased_tokens_get_nothing() {
         (mesh_with(Right::Admin, None, None), mesh_with(Right::Admin, None, None));
     assert_eq!(send(&revoked, "DELETE", "/v1/tokens/{name}", ["t", "a"]).await.status, 200);
     assert_eq!(revoked.last().level, model::Level::Fenced);
-    *unleased.is_alone.lock().unwrap() = true;
+    *unleased.is_alone.lock() = true;
     for (method, path, _) in routes().into_iter().filter(|(.., right)| right != "none") {
         send(&expired, &method, &path, SHOP).await.is_problem(401, "unauthorized", "t has expired");
         send(&revoked, &method, &path, SHOP).await.is_problem(401, "unauthorized", "revoked");

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
@@ -20,8 +20,8 @@ use model::limits::tunnels::UPLINKS;
 use model::sort::CollectTree;
 use model::{DefinitionName, NodeName, TokenSecret};
 use node::logging::{self, LogForm, LogLevel};
+use parking_lot::Mutex;
 use serde_json::json;
-use serve::lock;
 use terminal::{output, signals};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -300,7 +300,7 @@ impl Connector {
             }
         };
         let node = uplink.node.clone();
-        lock(&self.log.last).remove(&address.to_string());
+        self.log.last.lock().remove(&address.to_string());
         self.names.insert(address, node.clone());
         self.rtts.insert(node.clone(), uplink.lowest_rtt());
         if !self.wants(&node) {
@@ -350,7 +350,7 @@ impl Connector {
 
 impl Log {
     fn say(&self, event: &str, about: &str, message: String) {
-        if lock(&self.last).insert(about.to_owned(), message.clone()).as_ref() == Some(&message) {
+        if self.last.lock().insert(about.to_owned(), message.clone()).as_ref() == Some(&message) {
             return;
         }
         match self.is_json {

@@ -4,8 +4,8 @@
 //! first failure as an increase from zero.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwap;
 use control::State;
@@ -14,6 +14,7 @@ use machine::Machine;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
 use model::sort::CollectTree;
 use model::{DistributionName, Moment, Tier};
+use parking_lot::{Mutex, MutexGuard};
 use ports::OriginReport;
 use ports::account::Target;
 use serve::{Outage, Sight, World};
@@ -176,6 +177,6 @@ impl Record {
     }
 
     fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+        self.seen.lock()
     }
 }
