@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import dns.exception
-from scripted_origin import Reply
+from harness.origin import Reply
 from stand_in import Call, StandIn
 from zone import APEX, Record, is_within, rrset
 

@@ -3,12 +3,14 @@
 failures.py PROGRAM TEST runs one test.
 """
 
-import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cloudflare import ApiError, Cloudflare
-from kit import Mesh, Node, eventually
+from harness.mesh import Mesh, Node
+from harness.origin import Reply
+from harness.ports import free_port
+from harness.waiting import eventually
 from operating import (
     OLD_ADDRESS,
     OTHER_ADDRESS,
@@ -22,7 +24,6 @@ from operating import (
     start,
 )
 from route53 import Route53
-from scripted_origin import Reply
 from servers import Pebble
 from stand_in import Call, StandIn
 from zone import APEX, Record, split
@@ -256,8 +257,8 @@ def assert_challenges_do_no_harm(mesh: Mesh, provider: StandIn) -> None:
     operator = Operator(mesh, provider, APEX, WILDCARD, covered)
     operator.site_keys += "\nhttps = true"
     node = mesh.add("node-1", "--bootstrap")
-    with socket.create_server((split(node.http)[0], 0)) as listener:
-        ip, port = listener.getsockname()
+    ip = split(node.http)[0]
+    port = free_port(ip)
     node.flags.append(f"--https={ip}:{port}")
     node.start().leased()
     pebble = Pebble(mesh, provider.name_server, node, port)

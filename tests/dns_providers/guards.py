@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cloudflare import Cloudflare
-from kit import Mesh, eventually
+from harness.mesh import Mesh
+from harness.waiting import eventually
 from operating import WWW, Operator, addresses, main, output, start
 from route53 import Route53
 from zone import APEX

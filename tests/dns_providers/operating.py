@@ -6,7 +6,8 @@ import subprocess
 import sys
 from typing import Any
 
-from kit import Mesh, Node, eventually
+from harness.mesh import Mesh, Node
+from harness.waiting import WaitTimeout, eventually
 from zone import APEX, resolve, split
 
 WWW = f"www.{APEX}"
@@ -83,7 +84,7 @@ origin = "127.0.0.1:{self.mesh.origin.server_port}"
 """
 
     def run(self, *arguments: str) -> Ended:
-        return self.mesh.run(*arguments, f"--admin=http://{self.mesh.nodes[0].admin}")
+        return self.mesh.nodes[0].run(*arguments)
 
     def shoal(self, *arguments: str) -> str:
         return self.mesh.nodes[0].shoal(*arguments)
@@ -117,7 +118,7 @@ origin = "127.0.0.1:{self.mesh.origin.server_port}"
 
         try:
             return eventually(f"{domain} {what}", look)
-        except TimeoutError as error:
+        except WaitTimeout as error:
             error.add_note(f"the last status: {seen}")
             raise
 

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from scripted_origin import Reply
+from harness.origin import Reply
 from stand_in import Call, StandIn
 from zone import Record
 

@@ -9,11 +9,12 @@ from typing import Any
 
 import route53
 from cloudflare import Cloudflare
-from kit import Mesh, eventually
+from harness.mesh import Mesh
+from harness.origin import Reply
+from harness.waiting import eventually
 from operating import WILDCARD, WWW, Operator, addresses, code_of, main, output, start
 from program import Program
 from route53 import Route53
-from scripted_origin import Reply
 from servers import Knot, Moto
 from stand_in import Call
 from zone import APEX, Record

@@ -15,7 +15,7 @@ from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 import dns.exception
-from scripted_origin import Reply, Request
+from harness.origin import Reply, Request
 from stand_in import Call, StandIn
 from zone import APEX, SOA, Record, is_within, rrset
 

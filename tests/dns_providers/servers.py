@@ -4,7 +4,6 @@ import json
 import os
 import secrets
 import ssl
-import subprocess
 from contextlib import closing
 from http.client import HTTPSConnection
 from pathlib import Path
@@ -17,9 +16,13 @@ import dns.tsig
 import dns.update
 import dns.zone
 import route53
-from kit import Mesh, Node, eventually, request
+from harness.client import request
+from harness.mesh import Mesh, Node
+from harness.ports import free_address, free_port
+from harness.processes import execute, spawn
+from harness.waiting import eventually
 from route53 import tag
-from zone import APEX, SOA, NameServer, Record, free_dns_port, resolve, rrset, split
+from zone import APEX, SOA, NameServer, Record, resolve, rrset, split
 
 MOTO_PYTHON = Path(__file__).parents[2] / "target/origin-tools/bin/python"
 # moto refuses a CREATE that equals any earlier one, even if that set has been deleted since.
@@ -40,21 +43,11 @@ class Server:
         self.directory.mkdir()
 
     def start(self, *command: str, **variables: str) -> None:
-        with open(self.directory / "log", "wb") as log:
-            process = subprocess.Popen(
-                command,
-                cwd=self.directory,
-                env=os.environ | variables,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-            )
-        self.mesh.callback(process.wait)
-        self.mesh.callback(process.kill)
+        log = self.directory / "log"
+        self.mesh.callback(spawn(command, log, cwd=self.directory, env=os.environ | variables).kill)
 
     def run(self, *command: str) -> str:
-        ended = subprocess.run(command, cwd=self.directory, capture_output=True, check=True)
-        return ended.stdout.decode()
+        return execute(command, cwd=self.directory).stdout
 
     def log(self) -> str:
         return (self.directory / "log").read_text()
@@ -67,7 +60,7 @@ class Knot(Server):
 
     def __init__(self, mesh: Mesh) -> None:
         super().__init__(mesh, "knot")
-        self.name_server = f"127.0.0.1:{free_dns_port()}"
+        self.name_server = free_address()
         self.keymgr_key = self.new_keymgr_key()
         self.bind_key = self.run("/usr/sbin/tsig-keygen", "-a", "hmac-sha512", "bind")
         # The key file that `settings` writes.
@@ -138,7 +131,7 @@ class Moto(Server):
 
     def __init__(self, mesh: Mesh) -> None:
         super().__init__(mesh, "moto")
-        port = free_dns_port()
+        port = free_port()
         self.address = f"127.0.0.1:{port}"
         self.start(str(MOTO_PYTHON), "-c", MOTO, "--host=127.0.0.1", f"--port={port}")
         zone = [tag("Name", APEX), tag("CallerReference", "1")]
@@ -181,7 +174,7 @@ class Pebble(Server):
 
     def __init__(self, mesh: Mesh, name_server: str, edge: Node, https_port: int) -> None:
         super().__init__(mesh, "pebble")
-        self.address = f"127.0.0.1:{free_dns_port()}"
+        self.address = free_address()
         self.run(
             *["openssl", "req", "-x509", "-nodes", "-days", "2", "-subj", "/CN=pebble"],
             *["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"],

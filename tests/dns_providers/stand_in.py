@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import parse_qsl
 
-from scripted_origin import Reply, Request, ScriptedOrigin
+from harness.origin import Reply, Request, ScriptedOrigin
 from zone import NameServer, Record, Zone
 
 

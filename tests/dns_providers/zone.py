@@ -2,7 +2,6 @@
 
 import queue
 import secrets
-import socket
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -18,6 +17,7 @@ import dns.rcode
 import dns.rdata
 import dns.rdatatype
 import dns.rrset
+from harness.ports import free_address
 
 APEX = "shop.example"
 SOA = f"ns.{APEX}. hostmaster.{APEX}. 1 7200 900 1209600 900"
@@ -127,7 +127,7 @@ class NameServer:
     def __init__(self, records: Callable[[], list[Record]]) -> None:
         self.records = records
         self.queries = 0
-        self.address = f"127.0.0.1:{free_dns_port()}"
+        self.address = free_address()
         respond = self.respond
 
         class Stream(BaseRequestHandler):
@@ -144,7 +144,10 @@ class NameServer:
                 connection.sendto(response.to_wire(), self.client_address)
 
         for kind, handler in [(ThreadingTCPServer, Stream), (ThreadingUDPServer, Datagram)]:
-            server = kind(split(self.address), handler)
+            server = kind(split(self.address), handler, bind_and_activate=False)
+            # A free TCP port is in TIME_WAIT.
+            server.allow_reuse_address = kind is ThreadingTCPServer
+            server.server_bind()
             server.daemon_threads = True
             if kind is ThreadingTCPServer:
                 server.socket.listen(128)
@@ -178,15 +181,3 @@ def resolve(name_server: str, name: str, kind: str = "A") -> set[str]:
 def split(address: str) -> tuple[str, int]:
     host, _, port = address.partition(":")
     return host, int(port)
-
-
-def free_dns_port() -> int:
-    """A port of 127.0.0.1 that is free for both TCP and UDP."""
-    while True:
-        with (
-            socket.create_server(("127.0.0.1", 0)) as tcp,
-            socket.socket(type=socket.SOCK_DGRAM) as udp,
-            suppress(OSError),
-        ):
-            udp.bind(tcp.getsockname())
-            return tcp.getsockname()[1]

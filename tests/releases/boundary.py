@@ -11,8 +11,9 @@ from pathlib import Path
 
 import interface
 from check import assert_contains, unpack
-from kit import Mesh, eventually
-from last_release import COMMIT, ROOT, git
+from harness.last_release import COMMIT, ROOT, git
+from harness.mesh import Mesh
+from harness.waiting import eventually
 from mixed import FILE_KEYS, NEW_KEYS
 from record import observe
 

@@ -7,10 +7,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from last_release import COMMIT, NO_SOURCE_EXIT_CODE, ROOT
+from harness.last_release import COMMIT, NO_SOURCE_EXIT_CODE, ROOT
 from version import CARGO, ENVIRONMENT, commit, run
 
-SCRIPT = "tests/releases/last_release.py"
+SCRIPT = "tests/harness/last_release.py"
 LIBRARY = {
     "Cargo.toml": 'package = { name = "library", version = "1.0.0", edition = "2024" }',
     "build.rs": """fn main() {

@@ -20,7 +20,10 @@ import mixed
 import protocol_5
 import protocol_6
 import protocol_7
-from kit import ENVIRONMENT, HERE, Mesh, content, eventually, request
+from harness.client import request
+from harness.content import content
+from harness.mesh import Mesh
+from harness.waiting import eventually
 from protocol_5 import FRESH_FILE, KEPT_FILE, STALE_FILE
 from protocol_6 import GALLERY, GALLERY_HOST, PURGED_IMAGE, RESIZED, observe_image, observe_shields
 from record import (
@@ -34,6 +37,7 @@ from record import (
     observe_resources,
     run_with_passphrase,
 )
+from recordings import HERE
 
 
 def unpack(mesh, release):
@@ -46,7 +50,7 @@ def unpack(mesh, release):
 def declare_moved(mesh, *names):
     """Otherwise a node takes its unpacked log for a backup, which may lack votes and entries."""
     for name in names:
-        mesh.shoal("recover", f"--data-dir={name}", "--moved")
+        mesh.run("recover", f"--data-dir={name}", "--moved", code=0)
 
 
 def read_state(release):
@@ -247,7 +251,7 @@ def assert_tunnel_connects(node, place, token):
     token = f"{secret}-{hashlib.sha256(ca).hexdigest()[:32]}@{node.peers}"
     origin = f"--to=127.0.0.1:{node.mesh.origin.server_port}"
     command = [node.mesh.program, "tunnel", "run", token, origin]
-    with subprocess.Popen(command, env=ENVIRONMENT) as connector:
+    with subprocess.Popen(command, env=node.environment) as connector:
         try:
             host = f"home.{place}.example"
             eventually("it is connected", lambda: node.get("/page", host).status == 200)

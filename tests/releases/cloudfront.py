@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterator
 from xml.etree import ElementTree
 
-from kit import Node, Response, request
+from harness.client import Response, request
+from harness.mesh import Node
 
 CACHE_POLICY = """<CachePolicyConfig><Name>{name}</Name><MinTTL>1</MinTTL>
 <Comment>Only the record has this.</Comment></CachePolicyConfig>"""

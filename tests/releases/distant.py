@@ -4,7 +4,7 @@ import asyncio
 import socket
 import threading
 
-from kit import Node
+from harness.mesh import Node
 
 # In each direction. Nodes are near each other up to an RTT of 20 ms.
 DELAY_SECONDS = 0.025

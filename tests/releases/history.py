@@ -5,7 +5,8 @@ import time
 from contextlib import closing
 from typing import Any
 
-from kit import Mesh, Node, eventually
+from harness.mesh import Mesh, Node
+from harness.waiting import eventually
 from protocol_6 import GALLERY, GALLERY_HOST
 
 DAY_SECONDS = 86_400

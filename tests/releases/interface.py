@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from kit import Mesh, Node, request
+from harness.mesh import Mesh, Node
 
 # Schemas that many routes use are listed once, under their name.
 SHARED = ("Distribution", "Problem", "Receipt")
@@ -147,7 +147,7 @@ def metrics(node: Node) -> Iterator[str]:
     """Metrics with their types, and the names of their labels."""
     # A request reaches the series of its site a moment after its end.
     for _ in range(100):
-        page = request(node.admin, "/metrics").body.decode()
+        page = node.metrics()
         if "shoal_site_requests_total{" in page:
             break
         time.sleep(0.05)

@@ -8,7 +8,9 @@ import hashlib
 import sys
 from pathlib import Path
 
-from kit import HOST, MIB, Mesh, Node, content, eventually
+from harness.content import HOST, MIB, content
+from harness.mesh import Mesh, Node
+from harness.waiting import eventually
 
 OLD = "/scripts/app.0a1b2c3d.js"
 NEW = "/scripts/app.4e5f6a7b.js"
@@ -125,7 +127,7 @@ def presets_apply_beside_an_old_node_and_new_keys_do_not(new: str, old: str) -> 
         }
         for key in NEW_KEYS:
             (mesh.directory / "new.toml").write_text(sites[key])
-            refused = mesh.run("apply", "new.toml", f"--admin=http://{mesh.nodes[1].admin}")
+            refused = mesh.nodes[1].run("apply", "new.toml")
             assert f"protocol 8 for the key {key}" in refused.stderr, refused.stderr
 
 

@@ -7,7 +7,9 @@ import subprocess
 from typing import Any
 
 import cloudfront
-from kit import HERE, Node, eventually
+from harness.mesh import Node
+from harness.waiting import eventually
+from recordings import HERE
 
 # Versioned files: one is fresh, one is stale, and one is kept since the origin has lost it.
 FRESH_FILE = "/main.3f2a9c1b.js"

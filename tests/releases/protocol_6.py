@@ -6,7 +6,9 @@ from typing import Any
 
 import mixed
 from distant import make_distant
-from kit import HERE, Mesh, Node, eventually
+from harness.mesh import Mesh, Node
+from harness.waiting import eventually
+from recordings import HERE
 
 # One more than a site could have before protocol 6.
 DOMAINS = 101

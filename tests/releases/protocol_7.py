@@ -1,6 +1,7 @@
 """Writes one of everything that needs protocol 7."""
 
-from kit import HERE, Node
+from harness.mesh import Node
+from recordings import HERE
 
 KEPT_IMAGE = "/images/kept.png?w=32&crop=faces"
 # The purge of its path covers every query.

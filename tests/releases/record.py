@@ -14,7 +14,11 @@ import history
 import protocol_5
 import protocol_6
 import protocol_7
-from kit import HERE, HOST, Mesh, Node, eventually, request
+from harness.client import request
+from harness.content import HOST
+from harness.mesh import Mesh, Node
+from harness.waiting import eventually
+from recordings import HERE
 
 # What is cached and then purged, by the arguments that purge it.
 PURGED = {
@@ -310,12 +314,7 @@ def start_with_definitions(mesh: Mesh, config: str = CONFIG) -> Node:
     lone.shoal("function", "publish", "moved")
     lone.apply((HERE / "0.2/sites.toml").read_text())
     certificate = ["certificate", "films", "--chain=site.pem", "--key=site.key"]
-    eventually(
-        "the vault exists",
-        lambda: (
-            lone.mesh.run("import", *certificate, f"--admin=http://{lone.admin}").returncode == 0
-        ),
-    )
+    eventually("the vault exists", lambda: lone.run("import", *certificate).returncode == 0)
     lone.shoal("invite", "--name=invited")
     join(mesh, "revoked", lone, "edge").stop()
     lone.shoal("delete", "node", "revoked", "--force", "--revoke")

@@ -17,7 +17,9 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 import history
-from kit import MIB, Mesh, Node, content, eventually
+from harness.content import MIB, content
+from harness.mesh import Mesh, Node
+from harness.waiting import WaitTimeout, eventually
 
 VIEWERS = 6
 PROBE_SECONDS = 0.1
@@ -245,7 +247,7 @@ def replace_nodes(writer: Writer, build: str, program: str) -> None:
 
 def assert_history_is_exact(mesh: Mesh, requests: int) -> None:
     for node in mesh.nodes:
-        with suppress(TimeoutError):
+        with suppress(WaitTimeout):
             eventually("all count", lambda n=node: history.count_requests(n, "demo") >= requests)
         counted = history.count_requests(node, "demo")
         assert counted == requests, f"{node.name} reports {counted} of {requests} requests"

@@ -7,7 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from last_release import COMMIT, NO_SOURCE_EXIT_CODE
+from harness.last_release import COMMIT, NO_SOURCE_EXIT_CODE
 from machine import ROOT, cached, exit_for_lack_of
 
 QUICK_PACKAGING = {"DPKG_DEB_COMPRESSOR_TYPE": "none", "GZIP": "-1", "GLIBC_MAX": "99"}
@@ -51,7 +51,7 @@ def old_package(old_program):
 
 def last_release():
     """Its program, which the suite `upgrade` shares. The first build takes some minutes."""
-    script = ROOT / "tests/releases/last_release.py"
+    script = ROOT / "tests/harness/last_release.py"
     ended = subprocess.run([sys.executable, "-B", script], stdout=subprocess.PIPE, text=True)
     if ended.returncode == NO_SOURCE_EXIT_CODE:
         exit_for_lack_of("a git clone with the last release's commit")

@@ -7,8 +7,8 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
+from harness.origin import Reply, ScriptedOrigin
 from machine import HOME, SCRATCH, TIMEOUT, until
-from scripted_origin import Reply, ScriptedOrigin
 
 DATA = "/var/lib/shoal"
 UNIT = "/etc/systemd/system/shoal.service"

@@ -14,9 +14,11 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 from contextlib import contextmanager
 from pathlib import Path
+
+from harness import waiting
+from harness.processes import execute
 
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = ROOT / "target/systemd"
@@ -126,20 +128,14 @@ class Machine:
 
 
 def run(command, line, check):
-    streams = {"stdin": subprocess.DEVNULL, "capture_output": True}
-    ended = subprocess.run(command, text=True, errors="replace", timeout=TIMEOUT, **streams)
+    ended = execute(command, None, errors="replace", timeout=TIMEOUT)
     ended.output = ended.stdout + ended.stderr
     assert ended.returncode == 0 or not check, f"{line}: exit {ended.returncode}\n{ended.output}"
     return ended
 
 
 def until(what, look):
-    """Returns the first true value of `look`."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (seen := look()):
-        assert time.monotonic() < deadline, f"not within {TIMEOUT} s: {what}"
-        time.sleep(0.05)
-    return seen
+    return waiting.until(what, look, TIMEOUT)
 
 
 def mount(*arguments):

@@ -61,7 +61,8 @@ async fn check(script: &str, name: &str) -> Result<()> {
 /// The path of its program, or `None` if the test is skipped.
 async fn last_release() -> Result<Option<String>> {
     // Not `output`, which would capture the build's progress on standard error.
-    let build = python("last_release.py").stdout(Stdio::piped()).spawn().context("python3")?;
+    let script = "../harness/last_release.py";
+    let build = python(script).stdout(Stdio::piped()).spawn().context("python3")?;
     let ended = build.wait_with_output().await?;
     if ended.status.code() == Some(NO_SOURCE_EXIT_CODE) {
         crate::skip::missing("a git clone with the last release's commit");

@@ -1,1 +1,0 @@
-../releases/last_release.py
