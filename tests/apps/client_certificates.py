@@ -10,6 +10,7 @@ from pathlib import Path
 
 import kit
 import rules_kit
+from harness.client import Response
 
 SUBJECT = "/C=DE/O=Shop, Inc./CN=Jörg \\+ co/emailAddress=j@shop.example"
 SITES = """
@@ -67,7 +68,7 @@ class Client:
 def get(connection, target="/staff/a"):
     connection.request("GET", target, headers={"X-Client": "CN=forged"})
     response = connection.getresponse()
-    return rules_kit.Response(response.status, response.headers, response.read().decode())
+    return Response(response.status, response.headers, response.read())
 
 
 def visit(program, origin, *_):
@@ -80,12 +81,13 @@ def visit(program, origin, *_):
     flags = {"http": plain, "https": port, "listen": mesh_port, "admin-listen": admin}
     flags = [f"--{flag}=127.0.0.1:{number}" for flag, number in flags.items()]
     subprocess.Popen([program, "serve", "--origin", f"http://{origin}", *flags])
-    mesh = rules_kit.Mesh(program, origin, f"127.0.0.1:{plain}", None, None, f"127.0.0.1:{admin}")
+    mesh = rules_kit.create_mesh(program, origin)
+    mesh.attach("node-1", http=f"127.0.0.1:{plain}", admin=f"127.0.0.1:{admin}")
     kit.until("the node serves", lambda: kit.is_listening(plain) and mesh.get("/").status == 200)
 
     def trust(cas):
         Path("client-cas.pem").write_text(cas)
-        mesh.apply(SITES.replace("ORIGIN", origin))
+        rules_kit.apply_site(mesh, SITES.replace("ORIGIN", origin))
 
     trust(Path("ca.pem").read_text())
     mesh.shoal("import", "certificate", "shop", "--chain", "server.pem", "--key", "server.key")
@@ -100,7 +102,7 @@ def visit(program, origin, *_):
     """
     threading.Thread(target=kit.nginx, args=(kit.free_port(), server), daemon=True).start()
     kit.until("nginx listens", lambda: kit.is_listening(nginx_port))
-    subject = get(Client("ann").connect(nginx_port)).seen["headers"]["x-client"]
+    subject = get(Client("ann").connect(nginx_port)).json()["headers"]["x-client"]
 
     def is_secured():
         try:
@@ -113,7 +115,7 @@ def visit(program, origin, *_):
         for name, status in [("ann", 200), (None, 403), ("stranger", 403)]:
             client = Client(name, version)
             first = client.connect(port)
-            assert "x-client" not in get(first, "/open").seen["headers"]
+            assert "x-client" not in get(first, "/open").json()["headers"]
             again = client.connect(port, session=first.sock.session)
             assert again.sock.session_reused
             for response in [get(first), get(again)]:

@@ -13,23 +13,24 @@ from pathlib import Path
 
 import cloudfront_origin
 import kit
+import rules_kit
 
 
 def visit(selection, *arguments):
     # Not at the top, since the origin needs no boto3.
-    from cloudfront_kit import CHECKS, Mesh
+    from cloudfront_kit import CHECKS
 
     prefixes = selection.split(",")
     for prefix in prefixes:
         importlib.import_module(f"cloudfront_{prefix.partition('.')[0]}")
         assert any(name.startswith(prefix) for name in CHECKS), f"no check begins with {prefix}"
-    mesh = Mesh(*arguments)
+    mesh = rules_kit.attach(*arguments)
     # The checks put guards before its origin, and then it answers only for its own domains.
-    mesh.apply("aliases = ['127.0.0.1']")
+    rules_kit.apply_site(mesh, "aliases = ['127.0.0.1']")
     os.environ.update(
         AWS_EC2_METADATA_DISABLED="true",
         # A client that is given no endpoint stays on loopback.
-        AWS_ENDPOINT_URL=f"http://{mesh.unused}",
+        AWS_ENDPOINT_URL=f"http://{rules_kit.unused()}",
     )
     failures = []
     for name, check in CHECKS.items():

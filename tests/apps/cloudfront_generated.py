@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 import cloudfront_configs as configs
 from botocore.exceptions import ClientError
-from cloudfront_kit import Api, check, equal, listed
+from cloudfront_kit import Api, check, equal, listed, operator
 
 SEED = 50
 # For each valid request. A distribution gets more, since it has most of the members.
@@ -40,9 +40,11 @@ AUTHENTICATION_ERRORS = {"SignatureDoesNotMatch", "InvalidClientTokenId", "Incom
 
 class Generator:
     def __init__(self, mesh):
-        self.rng, self.api = random.Random(SEED), mesh.api
-        self.stack = configs.Stack(mesh.api, mesh.origin)
-        self.sender = Api(mesh.admins, mesh.api.key_id, mesh.api.secret, validates=False)
+        self.rng, self.api = random.Random(SEED), operator(mesh)
+        self.stack = configs.Stack(operator(mesh), mesh.site_origin)
+        self.sender = Api(
+            mesh.admins, operator(mesh).key_id, operator(mesh).secret, validates=False
+        )
         self.model = self.sender.meta.service_model
         self.statuses, self.problems = Counter(), []
         for client in self.sender.clients:
@@ -205,7 +207,7 @@ def mutations_of_valid_requests(mesh):
     for kind, make in stack.makers.items():
         makers[f"Create{kind.noun}"] = lambda kind=kind, make=make: {kind.config: make()}
     for operation, make in makers.items():
-        mesh.api.call(operation, **make())
+        operator(mesh).call(operation, **make())
         for _ in range(DISTRIBUTION_MUTATIONS if operation == "CreateDistribution" else MUTATIONS):
             generator.send(operation, generator.mutate(operation, make()))
     generator.finish()
@@ -215,6 +217,6 @@ def mutations_of_valid_requests(mesh):
 @check
 def accepted_distributions_are_read_in_both_views_and_nodes_still_serve(mesh):
     """Needs the checks above."""
-    listed(mesh.api, "ListDistributions", PAGE_SIZE)
-    mesh.run("get", "distributions")
+    listed(operator(mesh), "ListDistributions", PAGE_SIZE)
+    mesh.shoal("get", "distributions")
     equal(mesh.get("/alive").status, 200)

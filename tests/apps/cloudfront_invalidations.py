@@ -2,7 +2,7 @@
 
 import cloudfront_configs as configs
 from cloudfront_configs import items
-from cloudfront_kit import Site, check, equal, includes, refused, removed
+from cloudfront_kit import Site, check, create_site, equal, includes, operator, refused, removed
 from cloudfront_origin import answer
 
 FRESH = {"Cache-Control": "max-age=600"}
@@ -10,7 +10,7 @@ FRESH = {"Cache-Control": "max-age=600"}
 
 def removed_by(site, targets, *paths, **options):
     def invalidate():
-        api = site.mesh.api
+        api = operator(site.mesh)
         created = api.invalidate(site.id, *paths, **options)
         # A large batch on a busy machine takes longer than CreateInvalidation waits.
         if created["Status"] != "Completed":
@@ -23,10 +23,10 @@ def removed_by(site, targets, *paths, **options):
 
 @check
 def native_site_is_listed_and_invalidated_but_not_updated(mesh):
-    api, site = mesh.api, Site(mesh, "site", mesh.edges[0])
+    api, site = operator(mesh), Site(mesh, "site", mesh.edges[0])
     pages = api.get_paginator("list_distributions").paginate()
     equal(list(pages.search("DistributionList.Items[?Id=='site'].Status")), ["Deployed"])
-    host, port = mesh.origin.split(":")
+    host, port = mesh.site_origin.split(":")
     custom = {"HTTPPort": int(port), "OriginProtocolPolicy": "http-only"}
     origins = items({"DomainName": host, "CustomOriginConfig": custom})
     includes(site.read()[0], {"Enabled": True, "Origins": origins})
@@ -43,19 +43,19 @@ def native_site_is_listed_and_invalidated_but_not_updated(mesh):
 
 @check
 def paths_name_a_query_or_a_prefix_of_one_distribution(mesh):
-    policy = mesh.api.create(configs.CACHE_POLICY, configs.cache_policy(queries=["v"]))
-    site, other = mesh.site({"CachePolicyId": policy}), mesh.site()
+    policy = operator(mesh).create(configs.CACHE_POLICY, configs.cache_policy(queries=["v"]))
+    site, other = create_site(mesh, {"CachePolicyId": policy}), create_site(mesh)
     targets = ["/p", "/p?v=1", "/p?v=2", "/p/q", "/P", "/caf%C3%A9"]
     equal(removed_by(site, targets, "/p"), ["/p"])
     equal(removed_by(site, targets, "/p?v=1", "/caf%C3%A9"), ["/p?v=1", "/caf%C3%A9"])
     equal(removed_by(site, targets, "/p*"), targets[:4])
-    equal(removed(site, targets, lambda: mesh.api.invalidate(other.id, "/*")), [])
+    equal(removed(site, targets, lambda: operator(mesh).invalidate(other.id, "/*")), [])
 
 
 @check
 def tags_need_their_header_and_ignore_case(mesh):
-    refused(400, "InvalidArgument", mesh.api.invalidate, mesh.site().id, "#red")
-    site = mesh.site(CacheTagConfig={"HeaderName": "X-Tags"})
+    refused(400, "InvalidArgument", operator(mesh).invalidate, create_site(mesh).id, "#red")
+    site = create_site(mesh, CacheTagConfig={"HeaderName": "X-Tags"})
     answer("/tags/a", {"X-Tags": "Red,green"})
     answer("/tags/b", {"X-Tags": "green, blue"})
     targets = ["/tags/a", "/tags/b", "/tags/none"]
@@ -65,7 +65,7 @@ def tags_need_their_header_and_ignore_case(mesh):
 
 @check
 def caller_reference_invalidates_once(mesh):
-    api, site = mesh.api, mesh.site()
+    api, site = operator(mesh), create_site(mesh)
     first = api.invalidate(site.id, "/once", reference="deploy")
     for _ in api.clients:
         equal(api.invalidate(site.id, "/once", reference="deploy"), first)
@@ -73,18 +73,20 @@ def caller_reference_invalidates_once(mesh):
     exists = "InvalidationBatchAlreadyExists"
     refused(409, exists, api.invalidate, site.id, "/other", reference="deploy")
     equal(api.list_invalidations(DistributionId=site.id)["InvalidationList"]["Quantity"], 1)
-    equal(removed_by(mesh.site(), ["/other"], "/other", reference="deploy"), ["/other"])
+    equal(removed_by(create_site(mesh), ["/other"], "/other", reference="deploy"), ["/other"])
 
 
 @check
 def star_inside_a_path_is_a_literal(mesh):
     targets = ["/index.html", "/other.html", "/*.html"]
-    equal(removed_by(mesh.site(), targets, "/index.html", "/*.html"), ["/index.html", "/*.html"])
+    equal(
+        removed_by(create_site(mesh), targets, "/index.html", "/*.html"), ["/index.html", "/*.html"]
+    )
 
 
 @check
 def batch_has_valid_paths_and_at_most_3000(mesh):
-    api, site = mesh.api, mesh.site()
+    api, site = operator(mesh), create_site(mesh)
     for path in ("a", "/" + "a" * 4000):
         refused(400, "InvalidArgument", api.invalidate, site.id, "/valid", path)
     refused(404, "NoSuchDistribution", api.invalidate, "E0000000000000", "/a")

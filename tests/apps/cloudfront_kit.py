@@ -1,20 +1,18 @@
 """What the checks of CloudFront's API share: clients, viewers and assertions."""
 
 import itertools
-import json
 import os
 import re
-import subprocess
-from functools import cached_property, partial
+from functools import cache, partial
 from pathlib import Path
 
 import boto3
 import cloudfront_configs as configs
 import kit
-import rules_kit
 from botocore import xform_name
 from botocore.config import Config
 from botocore.exceptions import ClientError
+from harness.processes import execute
 
 TARGET = Path(__file__).resolve().parents[2] / "target"
 SESSION = boto3.Session()
@@ -116,31 +114,27 @@ def missing_members(shape, value, path):
                 yield f"{path}.{name}"
 
 
-class Mesh(rules_kit.Mesh):
-    @cached_property
-    def api(self):
-        return self.token("operator", "write,purge")
+@cache
+def operator(mesh):
+    """The client that checks use unless they are about rights."""
+    return create_token(mesh, "operator", "write,purge")
 
-    def token(self, name, rights, *flags):
-        created = self.json("token", "create", name, "--can", rights, "--aws", *flags)
-        return Api(self.admins, created["access_key_id"], created["secret"])
 
-    def run(self, *arguments, admin=None):
-        return run([self.program, "--admin", f"http://{admin or self.admins[0]}", *arguments])
+def create_token(mesh, name, rights, *flags):
+    created = mesh.json("token", "create", name, "--can", rights, "--aws", *flags)
+    return Api(mesh.admins, created["access_key_id"], created["secret"])
 
-    def json(self, *arguments):
-        return json.loads(self.run(*arguments, "--json").stdout)
 
-    def config(self, behavior=None, **keys):
-        """Of a distribution in front of the origin."""
-        return configs.distribution(self.origin, behavior, **keys)
+def site_config(mesh, behavior=None, **keys):
+    """Of a distribution in front of the origin."""
+    return configs.distribution(mesh.site_origin, behavior, **keys)
 
-    def site(self, behavior=None, **keys):
-        """Creates a distribution."""
-        created = self.api.create_distribution(DistributionConfig=self.config(behavior, **keys))
-        distribution = created["Distribution"]
-        equal(distribution["Status"], "Deployed")
-        return Site(self, distribution["Id"], distribution["DomainName"])
+
+def create_site(mesh, behavior=None, **keys):
+    config = site_config(mesh, behavior, **keys)
+    distribution = operator(mesh).create_distribution(DistributionConfig=config)["Distribution"]
+    equal(distribution["Status"], "Deployed")
+    return Site(mesh, distribution["Id"], distribution["DomainName"])
 
 
 class Site:
@@ -150,8 +144,8 @@ class Site:
         self.mesh, self.id, self.host = mesh, id, host
         self.name = id.lower()
         self.arn = f"{configs.ARN}:distribution/{id}"
-        self.read = partial(mesh.api.read, configs.DISTRIBUTION, id)
-        self.update = partial(mesh.api.update, configs.DISTRIBUTION, id)
+        self.read = partial(operator(mesh).read, configs.DISTRIBUTION, id)
+        self.update = partial(operator(mesh).update, configs.DISTRIBUTION, id)
 
     def get(self, target, headers=None, **options):
         return self.mesh.get(target, {"Host": self.host} | (headers or {}), **options)
@@ -165,11 +159,11 @@ class Site:
 
     def copies(self, target):
         """The body at each edge."""
-        return [self.get(target, edge=edge).seen for edge in (0, 1)]
+        return [self.get(target, edge=edge).json() for edge in (0, 1)]
 
     def delete(self):
         self.update(Enabled=False)
-        self.mesh.api.delete(configs.DISTRIBUTION, self.id)
+        operator(self.mesh).delete(configs.DISTRIBUTION, self.id)
 
 
 def listed(api, operation, size=100, **parameters):
@@ -202,10 +196,7 @@ def removed(site, targets, action):
 
 
 def run(command, environment=None, timeout=3 * kit.TIMEOUT):
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=timeout)
-    output = done.stdout[-700:] + done.stderr[-700:]
-    assert done.returncode == 0, f"{command[1:]} ended with {done.returncode}: {output}"
-    return done
+    return execute(command, env=environment, timeout=timeout)
 
 
 def outcome(call, /, *arguments, **parameters):

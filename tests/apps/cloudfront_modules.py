@@ -2,7 +2,7 @@
 
 import cloudfront_configs as configs
 from cloudfront_configs import CACHE_POLICY, DISTRIBUTION, REQUEST_POLICY, items
-from cloudfront_kit import check, equal, includes, listed, refused
+from cloudfront_kit import check, create_site, equal, includes, listed, operator, refused
 
 IDENTITY = configs.Kind(
     "CloudFrontOriginAccessIdentity", configs.E_ID, "NoSuchCloudFrontOriginAccessIdentity"
@@ -13,14 +13,14 @@ ALL_EXCEPT_HOST = "b689b0a8-53d0-40ab-baf2-68738e2966ac"
 
 @check
 def access_identity_makes_an_origin_signed(mesh):
-    api = mesh.api
+    api = operator(mesh)
     id = api.create(IDENTITY, {"CallerReference": configs.unique(), "Comment": "files"})
     api.update(IDENTITY, id, Comment="bucket")
     (summary,) = listed(api, "ListCloudFrontOriginAccessIdentities")
     includes(summary, {"Id": id, "Comment": "bucket"})
     assert id not in [it["Id"] for it in listed(api, "ListOriginAccessControls")]
     identity = {"OriginAccessIdentity": f"origin-access-identity/cloudfront/{id}"}
-    site = mesh.site(Origins=items(configs.bucket(S3OriginConfig=identity)))
+    site = create_site(mesh, Origins=items(configs.bucket(S3OriginConfig=identity)))
     includes(site.read()[0]["Origins"]["Items"][0]["S3OriginConfig"], identity)
     (native,) = mesh.json("get", "sites", site.name)
     equal(native["origins"][0]["access"]["kind"], "s3")
@@ -32,8 +32,8 @@ def access_identity_makes_an_origin_signed(mesh):
 
 @check
 def monitoring_subscription_is_echoed(mesh):
-    api = mesh.api
-    site = mesh.site()
+    api = operator(mesh)
+    site = create_site(mesh)
     where = {"DistributionId": site.id}
     before = site.read()
     status = {"RealtimeMetricsSubscriptionStatus": "Enabled"}
@@ -53,20 +53,20 @@ def every_managed_policy_serves(mesh):
         (CACHE_POLICY, "ListCachePolicies", 11),
         (REQUEST_POLICY, "ListOriginRequestPolicies", 8),
     ]:
-        ids = [it[kind.name]["Id"] for it in listed(mesh.api, operation, Type="managed")]
+        ids = [it[kind.name]["Id"] for it in listed(operator(mesh), operation, Type="managed")]
         equal(len(ids), count)
         for id in ids:
-            equal(mesh.site({f"{kind.name}Id": id}).get("/a").status, 200, id)
+            equal(create_site(mesh, {f"{kind.name}Id": id}).get("/a").status, 200, id)
 
 
 @check
 def managed_policies_do_what_aws_documents(mesh):
-    site = mesh.site({"CachePolicyId": BY_ORIGIN})
-    seen = site.get("/a?b=1", {"Cookie": "c=1", "X-HTTP-Method": "PUT"}).seen
+    site = create_site(mesh, {"CachePolicyId": BY_ORIGIN})
+    seen = site.get("/a?b=1", {"Cookie": "c=1", "X-HTTP-Method": "PUT"}).json()
     equal(seen["target"], "/a")
     includes(seen["headers"], {"host": site.host, "cookie": "c=1", "x-http-method": "PUT"})
-    site = mesh.site({"OriginRequestPolicyId": ALL_EXCEPT_HOST})
-    headers = site.get("/a", {"User-Agent": "iPhone"}).seen["headers"]
+    site = create_site(mesh, {"OriginRequestPolicyId": ALL_EXCEPT_HOST})
+    headers = site.get("/a", {"User-Agent": "iPhone"}).json()["headers"]
     includes(headers, {"cloudfront-is-mobile-viewer": "true", "cloudfront-forwarded-proto": "http"})
     assert headers["host"] != site.host
 
@@ -75,5 +75,5 @@ def managed_policies_do_what_aws_documents(mesh):
 def log_prefix_is_any_key_prefix(mesh):
     for prefix in ["/cloudfront/", "env=prod/", "my logs//", "../../up/"]:
         logging = {"Enabled": True, "IncludeCookies": False, "Bucket": "logs", "Prefix": prefix}
-        site = mesh.site(Logging=logging)
-        equal(mesh.api.read(DISTRIBUTION, site.id)[0]["Logging"], logging)
+        site = create_site(mesh, Logging=logging)
+        equal(operator(mesh).read(DISTRIBUTION, site.id)[0]["Logging"], logging)

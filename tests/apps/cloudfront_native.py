@@ -6,7 +6,7 @@ from pathlib import Path
 
 import cloudfront_configs as configs
 from cloudfront_configs import DISTRIBUTION, items
-from cloudfront_kit import check, contains, equal, includes, refused
+from cloudfront_kit import check, contains, create_site, equal, includes, operator, refused
 
 RULE = """
 [[distribution.rules]]
@@ -16,7 +16,7 @@ block = true
 
 
 def site_file(mesh, site):
-    return mesh.run("get", "distribution", site.name).stdout
+    return mesh.shoal("get", "distribution", site.name)
 
 
 def native(mesh, site):
@@ -26,19 +26,19 @@ def native(mesh, site):
 
 def apply(mesh, text, *flags):
     Path("native.toml").write_text(text)
-    mesh.run("apply", "-f", "native.toml", *flags)
+    mesh.shoal("apply", "-f", "native.toml", *flags)
 
 
 @check
 def applying_what_get_prints_changes_nothing(mesh):
-    api = mesh.api
-    stack = configs.Stack(api, mesh.origin)
+    api = operator(mesh)
+    stack = configs.Stack(api, mesh.site_origin)
     id = stack.ids[DISTRIBUTION]
-    resources = mesh.run("get", "resources").stdout
+    resources = mesh.shoal("get", "resources")
     for kind in (configs.CACHE_POLICY, configs.HEADERS_POLICY, configs.KEY_GROUP):
         contains(resources, f"cf-{stack.ids[kind]}")
     before = api.read(DISTRIBUTION, id)
-    text = mesh.run("get", "distribution", id.lower(), "--secrets").stdout
+    text = mesh.shoal("get", "distribution", id.lower(), "--secrets")
     apply(mesh, text, "--dry-run", "--exit-code")
     apply(mesh, text)
     equal(api.read(DISTRIBUTION, id), before)
@@ -46,7 +46,7 @@ def applying_what_get_prints_changes_nothing(mesh):
 
 @check
 def native_change_shows_in_the_api_and_rules_survive_an_update(mesh):
-    site = mesh.site(Comment="the shop", Aliases=items("native.example"))
+    site = create_site(mesh, Comment="the shop", Aliases=items("native.example"))
     config, etag = site.read()
     table = "[[distribution]]\n"
     text = site_file(mesh, site).replace(table, f'{table}default_root_object = "home.html"\n')
@@ -56,8 +56,8 @@ def native_change_shows_in_the_api_and_rules_survive_an_update(mesh):
     includes(changed, kept | {"DefaultRootObject": "home.html"})
     equal(changed["DefaultCacheBehavior"]["CachePolicyId"], configs.CACHING_OPTIMIZED)
     stale = {"Id": site.id, "IfMatch": etag, "DistributionConfig": config}
-    refused(412, "PreconditionFailed", mesh.api.update_distribution, **stale)
-    equal(site.expect("Miss", "/").seen["target"], "/home.html")
+    refused(412, "PreconditionFailed", operator(mesh).update_distribution, **stale)
+    equal(site.expect("Miss", "/").json()["target"], "/home.html")
     equal(site.get("/admin/users").status, 403)
 
     rules = native(mesh, site)["rules"]
@@ -68,26 +68,26 @@ def native_change_shows_in_the_api_and_rules_survive_an_update(mesh):
 
 @check
 def rollback_restores_both_views(mesh):
-    site = mesh.site(Comment="first", DefaultRootObject="first.html")
+    site = create_site(mesh, Comment="first", DefaultRootObject="first.html")
     (config, first), text = site.read(), site_file(mesh, site)
     second = site.update(Comment="second", DefaultRootObject="second.html")["ETag"]
-    history = mesh.run("history", "distribution", site.name).stdout
+    history = mesh.shoal("history", "distribution", site.name)
     equal(re.findall(r"^(\d+) .* operator ", history, re.MULTILINE), ["1", "2"], history)
     contains(history, 'default_root_object: "first.html" -> "second.html"')
-    mesh.run("rollback", "distribution", site.name)
+    mesh.shoal("rollback", "distribution", site.name)
     restored, third = site.read()
     equal(restored, config)
     equal(len({first, second, third}), 3)
     equal(tomllib.loads(site_file(mesh, site)), tomllib.loads(text))
-    equal(site.get("/").seen["target"], "/first.html")
+    equal(site.get("/").json()["target"], "/first.html")
 
 
 @check
 def restore_brings_back_changed_and_deleted_resources(mesh):
-    api, tags = mesh.api, {"Items": [{"Key": "team", "Value": "fish"}]}
+    api, tags = operator(mesh), {"Items": [{"Key": "team", "Value": "fish"}]}
     policy = api.create(configs.CACHE_POLICY, configs.cache_policy() | {"Comment": "saved"})
-    changed = mesh.site(Comment="saved", DefaultRootObject="saved.html")
-    deleted = mesh.site({"CachePolicyId": policy})
+    changed = create_site(mesh, Comment="saved", DefaultRootObject="saved.html")
+    deleted = create_site(mesh, {"CachePolicyId": policy})
     api.tag_resource(Resource=deleted.arn, Tags=tags)
 
     def views():
@@ -96,13 +96,13 @@ def restore_brings_back_changed_and_deleted_resources(mesh):
     saved = views()
     Path("passphrase").write_text("herring swim in shoals\n")
     file = ["mesh.age", "--passphrase-file", "passphrase"]
-    mesh.run("backup", *file, "--without-keys")
+    mesh.shoal("backup", *file, "--without-keys")
     changed.update(Comment="later", DefaultRootObject="later.html")
     deleted.delete()
     api.delete(configs.CACHE_POLICY, policy)
-    mesh.run("restore", *file, "--overwrite")
+    mesh.shoal("restore", *file, "--overwrite")
     equal(views(), saved)
     equal(api.list_tags_for_resource(Resource=deleted.arn)["Tags"], tags)
-    equal(changed.get("/").seen["target"], "/saved.html")
+    equal(changed.get("/").json()["target"], "/saved.html")
     deleted.expect("Miss", "/restored")
     refused(409, "DistributionAlreadyExists", api.create, DISTRIBUTION, saved[1])

@@ -22,12 +22,15 @@ from cloudfront_kit import (
     CALLED,
     check,
     contains,
+    create_site,
     equal,
     includes,
     listed,
     matches,
+    operator,
     outcome,
     refused,
+    site_config,
 )
 
 LISTS = {
@@ -87,9 +90,9 @@ def ids(api, kind, size=100, **parameters):
 
 @check
 def each_kind_is_created_read_listed_updated_and_deleted(mesh):
-    for kind, make in configs.Stack(mesh.api, mesh.origin).makers.items():
+    for kind, make in configs.Stack(operator(mesh), mesh.site_origin).makers.items():
         try:
-            lifecycle(mesh.api, kind, make())
+            lifecycle(operator(mesh), kind, make())
         except AssertionError as error:
             error.args = (f"{kind.name}: {error}",)
             raise
@@ -136,8 +139,8 @@ def lifecycle(api, kind, config):
 
 @check
 def resources_in_use_are_listed_and_cannot_be_deleted(mesh):
-    api = mesh.api
-    stack = configs.Stack(api, mesh.origin)
+    api = operator(mesh)
+    stack = configs.Stack(api, mesh.site_origin)
     id, log, function = stack.ids[DISTRIBUTION], stack.log["Name"], stack.function.split("/")[-1]
     for kind in (CACHE_POLICY, REQUEST_POLICY, HEADERS_POLICY, KEY_GROUP):
         operation = f"ListDistributionsBy{kind.name}" + ("" if kind == KEY_GROUP else "Id")
@@ -165,7 +168,7 @@ def resources_in_use_are_listed_and_cannot_be_deleted(mesh):
 
 @check
 def distribution_gets_defaults_serves_and_is_disabled_before_deletion(mesh):
-    api, site = mesh.api, mesh.site()
+    api, site = operator(mesh), create_site(mesh)
     api.get_waiter("distribution_deployed").wait(Id=site.id, WaiterConfig={"MaxAttempts": 1})
     identity = {"ARN": site.arn, "DomainName": f"{site.name}.shoal.localhost", "Status": "Deployed"}
     includes(api.get_distribution(Id=site.id)["Distribution"], identity)
@@ -197,8 +200,8 @@ def distribution_gets_defaults_serves_and_is_disabled_before_deletion(mesh):
 
 @check
 def one_of_concurrent_updates_wins(mesh):
-    site = mesh.site()
-    clients = mesh.api.clients
+    site = create_site(mesh)
+    clients = operator(mesh).clients
 
     def update(index, config, etag):
         changed = config | {"Comment": f"{etag} {index}"}
@@ -217,7 +220,7 @@ def one_of_concurrent_updates_wins(mesh):
 
 @check
 def managed_policies_have_the_ids_of_aws_and_cannot_change(mesh):
-    api = mesh.api
+    api = operator(mesh)
     for kind, names in MANAGED.items():
         managed = listed(api, LISTS[kind], Type="managed")
         equal({it["Type"] for it in managed}, {"managed"})
@@ -232,8 +235,8 @@ def managed_policies_have_the_ids_of_aws_and_cannot_change(mesh):
 
 @check
 def tags_change_without_a_new_etag(mesh):
-    api, team = mesh.api, {"Key": "team", "Value": "fish"}
-    tagged = {"DistributionConfig": mesh.config(), "Tags": {"Items": [team]}}
+    api, team = operator(mesh), {"Key": "team", "Value": "fish"}
+    tagged = {"DistributionConfig": site_config(mesh), "Tags": {"Items": [team]}}
     created = api.create_distribution_with_tags(DistributionConfigWithTags=tagged)
     function = configs.function()
     etag = api.create_function(**function, Tags={"Items": [team]})["ETag"]
@@ -259,10 +262,10 @@ def tags_change_without_a_new_etag(mesh):
 
 @check
 def alias_belongs_to_one_distribution_and_can_move(mesh):
-    api, alias = mesh.api, "moving.example"
-    old = mesh.site(Aliases=items(alias))
-    new = mesh.site(Origins=items(configs.origin(mesh.origin, OriginPath="/new")))
-    refused(409, "CNAMEAlreadyExists", mesh.site, Aliases=items(alias))
+    api, alias = operator(mesh), "moving.example"
+    old = create_site(mesh, Aliases=items(alias))
+    new = create_site(mesh, Origins=items(configs.origin(mesh.site_origin, OriginPath="/new")))
+    refused(409, "CNAMEAlreadyExists", create_site, mesh, Aliases=items(alias))
     refused(409, "CNAMEAlreadyExists", new.update, Aliases=items(alias))
     conflicts = listed(api, "ListConflictingAliases", DistributionId=new.id, Alias=alias)
     # AWS masks the beginning of the id.
@@ -270,12 +273,12 @@ def alias_belongs_to_one_distribution_and_can_move(mesh):
     api.associate_alias(TargetDistributionId=new.id, Alias=alias)
     includes(old.read()[0]["Aliases"], items())
     equal(new.read()[0]["Aliases"], items(alias))
-    equal(new.get("/moved", {"Host": alias}).seen["target"], "/new/moved")
+    equal(new.get("/moved", {"Host": alias}).json()["target"], "/new/moved")
 
 
 @check
 def function_has_two_stages(mesh):
-    api = mesh.api
+    api = operator(mesh)
     code = "function handler(e) { console.log('seen'); e.request.uri += '/%s'; return e.request; }"
     function = configs.function(code % "one")
     name = {"Name": function["Name"]}
@@ -303,11 +306,17 @@ def function_has_two_stages(mesh):
     refused(409, "FunctionAlreadyExists", api.create_function, **function)
     refused(404, "NoSuchFunctionExists", api.describe_function, **name, Stage="LIVE")
     equal(stages(Stage="LIVE"), [])
-    refused(400, "InvalidFunctionAssociation", mesh.site, configs.running(metadata["FunctionARN"]))
+    refused(
+        400,
+        "InvalidFunctionAssociation",
+        create_site,
+        mesh,
+        configs.running(metadata["FunctionARN"]),
+    )
 
     api.publish_function(**name, IfMatch=first)
     equal(api.describe_function(**name, Stage="DEVELOPMENT")["ETag"], first)
-    site = mesh.site(configs.running(metadata["FunctionARN"]))
+    site = create_site(mesh, configs.running(metadata["FunctionARN"]))
     change = function | {"FunctionCode": code % "two"}
     # botocore reads this ETag from a header that is spelled `ETtag`.
     second = api.update_function(**change, IfMatch=first)["ETag"]
@@ -316,9 +325,9 @@ def function_has_two_stages(mesh):
     equal([source("DEVELOPMENT"), source("LIVE")], [code % "two", code % "one"])
     equal([test("DEVELOPMENT"), test("LIVE")], ["/a/two", "/a/one"])
     equal([stages(Stage="DEVELOPMENT"), stages(Stage="LIVE")], [["DEVELOPMENT"], ["LIVE"]])
-    equal(site.get("/staged").seen["target"], "/staged/one")
+    equal(site.get("/staged").json()["target"], "/staged/one")
     api.publish_function(**name, IfMatch=second)
-    equal(site.get("/staged").seen["target"], "/staged/two")
+    equal(site.get("/staged").json()["target"], "/staged/two")
 
     site.delete()
     refused(412, "PreconditionFailed", api.delete_function, **name, IfMatch=first)
@@ -329,7 +338,7 @@ def function_has_two_stages(mesh):
 
 @check
 def bad_code_is_stored_but_not_published(mesh):
-    api, function = mesh.api, configs.function("function handler(event) { return ((; }")
+    api, function = operator(mesh), configs.function("function handler(event) { return ((; }")
     version = {"Name": function["Name"], "IfMatch": api.create_function(**function)["ETag"]}
     result = api.test_function(**version, EventObject=json.dumps(EVENT))["TestResult"]
     contains(result["FunctionErrorMessage"], "SyntaxError")
@@ -339,7 +348,7 @@ def bad_code_is_stored_but_not_published(mesh):
 
 @check
 def realtime_log_is_found_by_name_and_arn(mesh):
-    api, log, other = mesh.api, configs.realtime_log(), configs.realtime_log()
+    api, log, other = operator(mesh), configs.realtime_log(), configs.realtime_log()
     name, arn = log["Name"], f"{ARN}:realtime-log-config/{log['Name']}"
     stored = log | {"ARN": arn}
     equal(api.create_realtime_log_config(**log)["RealtimeLogConfig"], stored)
@@ -358,7 +367,7 @@ def realtime_log_is_found_by_name_and_arn(mesh):
 
 @check
 def invalidations_are_paged_newest_first(mesh):
-    api, site = mesh.api, mesh.site()
+    api, site = operator(mesh), create_site(mesh)
     equal(listed(api, "ListInvalidations", DistributionId=site.id), [])
     created = [api.invalidate(site.id, f"/{number}", "/all/*") for number in range(5)]
     matches("I[A-Z0-9]{13,26}", created[0]["Id"])

@@ -5,7 +5,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 import rules_kit
-from scripted_origin import Reply
+from harness.origin import Reply
 
 ANSWERS = Path("answers")
 

@@ -1,5 +1,6 @@
 """What is invalid or would have no effect is refused with CloudFront's error."""
 
+from functools import partial
 from xml.etree import ElementTree
 
 import cloudfront_configs as configs
@@ -9,7 +10,17 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from cloudfront_configs import items
-from cloudfront_kit import check, contains, equal, includes, outcome, refused
+from cloudfront_kit import (
+    check,
+    contains,
+    create_site,
+    equal,
+    includes,
+    operator,
+    outcome,
+    refused,
+    site_config,
+)
 
 ABSENT = "00000000-0000-4000-8000-000000000000"
 INVALID = (400, "InvalidArgument")
@@ -26,9 +37,10 @@ def count(api):
 
 @check
 def invalid_distributions_are_not_created(mesh):
-    api, config = mesh.api, mesh.config
+    api = operator(mesh)
+    config = partial(site_config, mesh)
     control = api.create(configs.ACCESS_CONTROL, configs.access_control())
-    controlled = configs.origin(mesh.origin, OriginAccessControlId=control)
+    controlled = configs.origin(mesh.site_origin, OriginAccessControlId=control)
     function = f"{configs.ARN}:function/absent"
     arn = "arn:aws:lambda:us-east-1:000000000000:function:edge:1"
     lambdas = items({"LambdaFunctionARN": arn, "EventType": "origin-request"})
@@ -69,7 +81,7 @@ def invalid_distributions_are_not_created(mesh):
 
 @check
 def refused_update_changes_nothing(mesh):
-    site = mesh.site()
+    site = create_site(mesh)
     before = site.read()
     refused(400, "InvalidWebACLId", site.update, Comment="changed", WebACLId=ABSENT)
     equal(site.read(), before)
@@ -77,7 +89,7 @@ def refused_update_changes_nothing(mesh):
 
 @check
 def invalid_keys_and_policies_are_refused(mesh):
-    api = mesh.api
+    api = operator(mesh)
     key = api.create(configs.PUBLIC_KEY, configs.public_key())
     profile = api.create(configs.PROFILE, configs.profile(key))
     by_query = {
@@ -110,9 +122,9 @@ def harmless_settings_are_echoed_with_a_warning(mesh):
     }
     logging = {"Enabled": True, "IncludeCookies": False, "Bucket": "logs.localhost", "Prefix": "a/"}
     keys = {"ViewerCertificate": certificate, "Logging": logging}
-    site = mesh.site(options, **keys)
+    site = create_site(mesh, options, **keys)
     includes(site.read()[0], keys | {"DefaultCacheBehavior": options})
-    warnings = mesh.run("get", "distribution", site.name).stderr
+    warnings = mesh.nodes[0].run("get", "distribution", site.name, code=0).stderr
     for setting in ("CachedMethods", "ACM", "Bucket"):
         contains(warnings, setting)
     site.delete()
@@ -120,7 +132,7 @@ def harmless_settings_are_echoed_with_a_warning(mesh):
 
 @check
 def unknown_operations_and_bad_bodies_get_xml_errors(mesh):
-    api, target = mesh.api, "distribution/site/invalidation"
+    api, target = operator(mesh), "distribution/site/invalidation"
     refused(400, "UnsupportedOperation", api.list_streaming_distributions)
     refused(400, "UnsupportedOperation", api.list_vpc_origins)
     doctype = '<!DOCTYPE InvalidationBatch [<!ENTITY name "value">]>'

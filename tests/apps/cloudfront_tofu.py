@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 import cloudfront_configs as configs
-from cloudfront_kit import TARGET, Site, check, equal, has_lifetime, refused, run
+from cloudfront_kit import TARGET, Site, check, equal, has_lifetime, operator, refused, run
 
 TOOLS = TARGET / "tofu-tools"
 # Seconds. The provider sleeps before it first asks whether a distribution is deployed.
@@ -39,8 +39,8 @@ def prepare(api, admin, origin):
 
 @check
 def stack_is_applied_changed_and_destroyed(mesh):
-    api = mesh.api
-    tofu = prepare(api, mesh.admins[-1], mesh.origin)
+    api = operator(mesh)
+    tofu = prepare(api, mesh.admins[-1], mesh.site_origin)
     tofu("init")
     for release, ttl in (("one", 500), ("two", 700)):
         variables = [f"-var=release={release}", f"-var=ttl={ttl}"]
@@ -48,8 +48,8 @@ def stack_is_applied_changed_and_destroyed(mesh):
         ids = json.loads(tofu("output", "-json", "ids").stdout)
         site = Site(mesh, ids["Distribution"], f"{ids['Distribution'].lower()}.shoal.localhost")
         first = site.expect("Miss", f"/?v={release}&from=mail&other=1")
-        equal(first.seen["target"], f"/{release}.html?v={release}&from=mail")
-        equal(first.seen["headers"]["x-release"], release)
+        equal(first.json()["target"], f"/{release}.html?v={release}&from=mail")
+        equal(first.json()["headers"]["x-release"], release)
         equal(first.headers["x-release"], release)
         has_lifetime(site.expect("Hit", f"/?v={release}"), ttl)
         private = f"/private/{release}"

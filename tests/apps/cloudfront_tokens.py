@@ -6,8 +6,19 @@ from pathlib import Path
 import cloudfront_configs as configs
 import kit
 from cloudfront_configs import DISTRIBUTION, items
-from cloudfront_kit import Api, check, equal, matches, outcome, refused
-from rules_kit import request
+from cloudfront_kit import (
+    Api,
+    check,
+    create_site,
+    create_token,
+    equal,
+    matches,
+    operator,
+    outcome,
+    refused,
+    site_config,
+)
+from harness.client import request
 
 DENIED = (403, "AccessDenied")
 
@@ -21,24 +32,26 @@ def everywhere(api):
 
 @check
 def key_works_in_any_region_until_it_is_revoked(mesh):
-    printed = mesh.run("token", "create", "printed", "--can", "read", "--aws").stdout
+    printed = mesh.shoal("token", "create", "printed", "--can", "read", "--aws")
     matches(r"AWS_ACCESS_KEY_ID=SHOAL\w+\nAWS_SECRET_ACCESS_KEY=\S+\n", printed)
     key_id, secret = (line.partition("=")[2] for line in printed.splitlines())
     api = Api(mesh.admins, key_id, secret, "ap-southeast-2")
     equal(everywhere(api), None)
-    equal(everywhere(Api(mesh.admins, key_id, mesh.api.secret)), (403, "SignatureDoesNotMatch"))
+    equal(
+        everywhere(Api(mesh.admins, key_id, operator(mesh).secret)), (403, "SignatureDoesNotMatch")
+    )
     unknown = "SHOAL".ljust(len(key_id), "A")
     equal(everywhere(Api(mesh.admins, unknown, secret)), (403, "InvalidClientTokenId"))
-    mesh.run("token", "revoke", "printed")
+    mesh.shoal("token", "revoke", "printed")
     equal(everywhere(api), (403, "InvalidClientTokenId"))
     # The name is free again, but the old key stays revoked.
-    equal(everywhere(mesh.token("printed", "read")), None)
+    equal(everywhere(create_token(mesh, "printed", "read")), None)
     equal(everywhere(api), (403, "InvalidClientTokenId"))
 
 
 @check
 def key_expires(mesh):
-    api = mesh.token("brief", "read", "--expires", "1s")
+    api = create_token(mesh, "brief", "read", "--expires", "1s")
     kit.until("the key expires", lambda: outcome(api.list_distributions))
     equal(everywhere(api), (403, "ExpiredToken"))
 
@@ -46,10 +59,10 @@ def key_expires(mesh):
 @check
 def each_operation_needs_its_right(mesh):
     secret = items({"HeaderName": "X-Secret", "HeaderValue": "swordfish"})
-    site = mesh.site(Origins=items(configs.origin(mesh.origin, CustomHeaders=secret)))
-    invalidation = mesh.api.invalidate(site.id, "/a")["Id"]
+    site = create_site(mesh, Origins=items(configs.origin(mesh.site_origin, CustomHeaders=secret)))
+    invalidation = operator(mesh).invalidate(site.id, "/a")["Id"]
     for right in ("read", "purge", "write"):
-        api = mesh.token(f"only-{right}", right)
+        api = create_token(mesh, f"only-{right}", right)
         config, etag = site.read()
         update = {"Id": site.id, "IfMatch": etag, "DistributionConfig": config}
         tags = {"Resource": site.arn, "Tags": {"Items": [{"Key": "a", "Value": "b"}]}}
@@ -79,8 +92,8 @@ def each_operation_needs_its_right(mesh):
 
 @check
 def key_for_one_distribution_sees_no_other(mesh):
-    own, other = mesh.site(), mesh.site()
-    api = mesh.token("team", "write,purge", "--distribution", own.name)
+    own, other = create_site(mesh), create_site(mesh)
+    api = create_token(mesh, "team", "write,purge", "--distribution", own.name)
     for client in api.clients:
         equal(
             [it["Id"] for it in client.list_distributions()["DistributionList"]["Items"]], [own.id]
@@ -96,14 +109,14 @@ def key_for_one_distribution_sees_no_other(mesh):
         refused(404, "NoSuchDistribution", api.get_distribution, Id=id)
         refused(404, "NoSuchDistribution", api.invalidate, id, "/*")
         refused(404, "NoSuchDistribution", api.list_invalidations, DistributionId=id)
-    refused(*DENIED, api.create, DISTRIBUTION, mesh.config())
+    refused(*DENIED, api.create, DISTRIBUTION, site_config(mesh))
 
 
 @check
 def edge_takes_changes_when_tokens_are_required_and_the_audit_names_the_token(mesh):
-    site, key = mesh.site(), mesh.token("pipeline", "write,purge")
+    site, key = create_site(mesh), create_token(mesh, "pipeline", "write,purge")
     edge = Api(mesh.admins[-1:], key.key_id, key.secret)
-    mesh.run("token", "require")
+    mesh.shoal("token", "require")
     try:
         edge.update(DISTRIBUTION, site.id, DefaultRootObject="home.html")
         edge.invalidate(site.id, "/audited")
@@ -111,9 +124,9 @@ def edge_takes_changes_when_tokens_are_required_and_the_audit_names_the_token(me
         change = {"DefaultRootObject": "other.html"}
         refused(400, "InvalidArgument", anonymous.update, DISTRIBUTION, site.id, **change)
     finally:
-        mesh.run("token", "require", "--off")
+        mesh.shoal("token", "require", "--off")
     equal(site.read()[0]["DefaultRootObject"], "home.html")
-    audit = mesh.run("audit", "--actor", "pipeline").stdout
+    audit = mesh.shoal("audit", "--actor", "pipeline")
     actions = re.findall(rf" pipeline .* (\w+) +site {site.name}\b", audit)
     equal(actions, ["put", "purge"], audit)
 
@@ -130,21 +143,21 @@ def existing_key_signs_with_its_tokens_rights_and_is_no_bearer_token(mesh):
     equal((created["access_key_id"], created["secret"]), (key_id, ""))
     reader = Api(mesh.admins, key_id, secret)
     equal(everywhere(reader), None)
-    refused(*DENIED, reader.create, DISTRIBUTION, mesh.config())
+    refused(*DENIED, reader.create, DISTRIBUTION, site_config(mesh))
     equal(everywhere(Api(mesh.admins, key_id, secret[::-1])), (403, "SignatureDoesNotMatch"))
-    caller = request(mesh.admins[0], "/v1/caller", {"Authorization": f"Bearer {secret}"})
+    caller = request(mesh.admins[0], "/v1/caller", headers={"Authorization": f"Bearer {secret}"})
     assert "existing" not in caller.text, caller.text
     assert "has this key" in mesh.shoal(
         "token", "create", "second", "--can", "read", *source, succeeds=False
     )
     holders = [file for file in Path().glob("*/**/*") if file.is_file()]
     equal({file.name for file in holders if secret.encode() in file.read_bytes()}, {"access-keys"})
-    mesh.run("token", "revoke", "existing")
+    mesh.shoal("token", "revoke", "existing")
 
 
 @check
 def only_voters_can_verify_signatures(mesh):
-    equal(everywhere(mesh.api), None)
+    equal(everywhere(operator(mesh)), None)
     nodes = mesh.json("status")["nodes"]
     voters = [node["name"] for node in nodes if node["role"] in ("leader", "voter")]
     equal([file.parent.name for file in Path().glob("*/access-keys")], voters)

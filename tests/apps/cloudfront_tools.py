@@ -8,8 +8,21 @@ from pathlib import Path
 from unittest.mock import patch
 
 import cloudfront_configs as configs
+import rules_kit
 from cloudfront_configs import items
-from cloudfront_kit import TARGET, Site, check, contains, equal, has_lifetime, removed, run
+from cloudfront_kit import (
+    TARGET,
+    Site,
+    check,
+    contains,
+    create_site,
+    create_token,
+    equal,
+    has_lifetime,
+    operator,
+    removed,
+    run,
+)
 from cloudfront_origin import answer
 
 
@@ -20,7 +33,7 @@ def aws(api, admin, *arguments):
 
 @check
 def aws_cli_finds_a_site_invalidates_and_waits(mesh):
-    api = mesh.token("deploy", "read,purge", "--distribution", "site")
+    api = create_token(mesh, "deploy", "read,purge", "--distribution", "site")
     site = Site(mesh, "site", mesh.edges[0])
     found = aws(api, mesh.admins[1], "list-distributions", "--query", "DistributionList.Items[].Id")
     equal(json.loads(found), ["site"])
@@ -43,8 +56,8 @@ def aws_cli_finds_a_site_invalidates_and_waits(mesh):
 def wagtail_purges_pages(mesh):
     from wagtail.contrib.frontend_cache.backends import CloudfrontBackend
 
-    site = mesh.site()
-    api = mesh.token("wagtail", "purge", "--distribution", site.name)
+    site = create_site(mesh)
+    api = create_token(mesh, "wagtail", "purge", "--distribution", site.name)
     with patch.dict(os.environ, api.environment(mesh.admins[-1])):
         backend = CloudfrontBackend({"DISTRIBUTION_ID": site.id})
     targets = ["/", "/blog/", "/blog/herring/", "/about/"]
@@ -55,7 +68,7 @@ def wagtail_purges_pages(mesh):
 
 @check
 def exported_distribution_is_imported_and_serves(mesh):
-    api, host = mesh.api, "imported.example"
+    api, host = operator(mesh), "imported.example"
     ids = {configs.PUBLIC_KEY: api.create(configs.PUBLIC_KEY, configs.public_key())}
     for kind, config in [
         (configs.KEY_GROUP, configs.key_group(ids[configs.PUBLIC_KEY])),
@@ -67,7 +80,7 @@ def exported_distribution_is_imported_and_serves(mesh):
     default = {f"{kind.name}Id": id for kind, id in ids.items() if "Policy" in kind.name}
     private = configs.behavior("/private/*", **configs.trusting(ids[configs.KEY_GROUP]))
     keys = {"Aliases": items(host), "DefaultRootObject": "home.html"}
-    source = mesh.site(default, CacheBehaviors=items(private), **keys)
+    source = create_site(mesh, default, CacheBehaviors=items(private), **keys)
 
     exported = json.loads(aws(api, mesh.admins[0], "get-distribution-config", "--id", source.id))
     exported["DistributionConfig"]["WebACLId"] = "arn:aws:wafv2:us-east-1:0:global/webacl/a/b"
@@ -81,7 +94,8 @@ def exported_distribution_is_imported_and_serves(mesh):
         api.delete(kind, ids[kind])
 
     def convert(file):
-        return mesh.run("import", "cloudfront", file, *files, "--name", "moved", admin=mesh.unused)
+        admin = f"--admin=http://{rules_kit.unused()}"
+        return mesh.run("import", "cloudfront", file, *files, "--name", "moved", admin, code=0)
 
     imported = convert("config.json")
     contains(imported.stderr, "WebACLId")
@@ -89,7 +103,7 @@ def exported_distribution_is_imported_and_serves(mesh):
     contains("\n".join(comments), "WebACLId")
     equal(tomllib.loads(convert("distribution.json").stdout), tomllib.loads(imported.stdout))
     Path("moved.toml").write_text(imported.stdout)
-    mesh.run("apply", "-f", "moved.toml")
+    mesh.shoal("apply", "-f", "moved.toml")
 
     site = Site(mesh, "moved", host)
     # A rule stands in for the WAF, until its owner has replaced that.
@@ -97,9 +111,9 @@ def exported_distribution_is_imported_and_serves(mesh):
     Path("moved.toml").write_text(
         imported.stdout.replace("block = true", "block = true\nmode = 'off'")
     )
-    mesh.run("apply", "-f", "moved.toml")
+    mesh.shoal("apply", "-f", "moved.toml")
     first = site.get("/?v=1&from=mail&other=1")
-    equal(first.seen["target"], "/home.html?v=1&from=mail")
+    equal(first.json()["target"], "/home.html?v=1&from=mail")
     equal(first.headers["x-team"], "fish")
     hit = site.get("/?v=1")
     equal(hit.text, first.text)
@@ -107,7 +121,7 @@ def exported_distribution_is_imported_and_serves(mesh):
     equal(site.get("/private/a").status, 403)
     # URLs that were signed for CloudFront stay valid.
     signed = configs.signed(ids[configs.PUBLIC_KEY], host, "/private/a")
-    equal(site.get(signed).seen["target"], "/private/a")
+    equal(site.get(signed).json()["target"], "/private/a")
 
 
 def save(file, response):

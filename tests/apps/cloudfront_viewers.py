@@ -6,7 +6,7 @@ from email.utils import formatdate
 import cloudfront_configs as configs
 import kit
 from cloudfront_configs import behavior, items
-from cloudfront_kit import check, equal, has_lifetime, matches
+from cloudfront_kit import check, create_site, equal, has_lifetime, matches, operator
 from cloudfront_origin import answer
 from rules_kit import fetched
 
@@ -23,17 +23,17 @@ BROWSER = {
 def caching(mesh, *arguments, **keys):
     """The keys of a behavior with a new cache policy."""
     policy = configs.cache_policy(*arguments, **keys)
-    return {"CachePolicyId": mesh.api.create(configs.CACHE_POLICY, policy)}
+    return {"CachePolicyId": operator(mesh).create(configs.CACHE_POLICY, policy)}
 
 
 def forwarding(mesh, **keys):
     policy = configs.request_policy(**keys)
-    return {"OriginRequestPolicyId": mesh.api.create(configs.REQUEST_POLICY, policy)}
+    return {"OriginRequestPolicyId": operator(mesh).create(configs.REQUEST_POLICY, policy)}
 
 
 def passed(response):
     """What the origin got for the headers of `BROWSER`."""
-    headers = response.seen["headers"]
+    headers = response.json()["headers"]
     return {name: headers[name.lower()] for name in BROWSER if name.lower() in headers}
 
 
@@ -44,17 +44,19 @@ def is_never_stored(site, target, result="Miss", status=200):
 
 @check
 def responses_have_the_headers_of_cloudfront(mesh):
-    site = mesh.site(configs.running(mesh.api.publish()) | forwarding(mesh, headers=["X-Function"]))
+    site = create_site(
+        mesh, configs.running(operator(mesh).publish()) | forwarding(mesh, headers=["X-Function"])
+    )
     echo = site.expect("Miss", "/named")
-    equal(echo.seen["headers"]["x-function"], echo.headers["x-amz-cf-id"])
-    site = mesh.site()
+    equal(echo.json()["headers"]["x-function"], echo.headers["x-amz-cf-id"])
+    site = create_site(mesh)
     miss, hit, other = (site.expect(it, "/named") for it in ("Miss", "Hit", "Hit"))
     for response in (miss, hit, other):
         matches("[A-Za-z0-9_-]{54}==", response.headers["x-amz-cf-id"])
         matches(r"\S+", response.headers["x-amz-cf-pop"])
         matches(r"1\.1 .*\(CloudFront\)", response.headers["via"])
     equal(len({it.headers["x-amz-cf-id"] for it in (miss, hit, other)}), 3)
-    equal(miss.seen["headers"]["x-amz-cf-id"], miss.headers["x-amz-cf-id"])
+    equal(miss.json()["headers"]["x-amz-cf-id"], miss.headers["x-amz-cf-id"])
     equal(hit.text, miss.text)
     site.expect("Hit", "/named", method="HEAD")
     native = mesh.get("/named").headers
@@ -66,8 +68,8 @@ def origin_gets_only_what_policies_list(mesh):
     listed = caching(mesh, headers=["X-A"], cookies=["a"], queries=["a"])
     listed |= forwarding(mesh, headers=["X-B"], cookies=["b"], queries=["b"])
     everything = {"OriginRequestPolicyId": configs.ALL_VIEWER}
-    site = mesh.site(
-        CacheBehaviors=items(behavior("/some", **listed), behavior("/all", **everything))
+    site = create_site(
+        mesh, CacheBehaviors=items(behavior("/some", **listed), behavior("/all", **everything))
     )
     agent = {"User-Agent": "Amazon CloudFront"}
     for path, query, host, headers in [
@@ -76,14 +78,14 @@ def origin_gets_only_what_policies_list(mesh):
         ("/all", "?a=1&b=2&c=3", site.host, BROWSER),
     ]:
         response = site.expect("Miss", f"{path}?a=1&b=2&c=3", BROWSER)
-        equal(response.seen["target"], path + query)
-        equal(response.seen["headers"]["host"], host)
+        equal(response.json()["target"], path + query)
+        equal(response.json()["headers"]["host"], host)
         equal(passed(response), headers, path)
 
 
 @check
 def cache_key_has_only_what_the_cache_policy_lists(mesh):
-    site = mesh.site(caching(mesh, headers=["X-A"], cookies=["a"], queries=["a", "b"]))
+    site = create_site(mesh, caching(mesh, headers=["X-A"], cookies=["a"], queries=["a", "b"]))
     keyed = {"X-A": "1", "Cookie": "a=1"}
     site.expect("Miss", "/key?a=1&b=2", keyed)
     site.expect("Hit", "/key?a=1&b=2&c=3", keyed | {"X-B": "2", "Cookie": "c=3; a=1"})
@@ -97,9 +99,9 @@ def cache_key_has_only_what_the_cache_policy_lists(mesh):
 def forwarded_values_send_the_whole_query_and_key_a_part(mesh):
     keyed = configs.legacy(QueryString=True, QueryStringCacheKeys=items("v"))
     uncached = behavior("/legacy/all", **configs.legacy(Headers=items("*")))
-    site = mesh.site(keyed, CacheBehaviors=items(uncached))
+    site = create_site(mesh, keyed, CacheBehaviors=items(uncached))
     first = site.expect("Miss", "/legacy?v=1&from=mail", BROWSER)
-    equal(first.seen["target"], "/legacy?v=1&from=mail")
+    equal(first.json()["target"], "/legacy?v=1&from=mail")
     equal(passed(first), {"User-Agent": "Amazon CloudFront", "X-A": "1", "X-B": "2"})
     has_lifetime(site.expect("Hit", "/legacy?v=1&from=web", BROWSER), 300)
     site.expect("Miss", "/legacy?v=2", BROWSER)
@@ -109,18 +111,18 @@ def forwarded_values_send_the_whole_query_and_key_a_part(mesh):
 @check
 def aliases_share_copies_unless_host_is_forwarded(mesh):
     own = behavior("/own", **forwarding(mesh, headers=["Host"]))
-    site = mesh.site(Aliases=items("a.example", "*.b.example"), CacheBehaviors=items(own))
+    site = create_site(mesh, Aliases=items("a.example", "*.b.example"), CacheBehaviors=items(own))
     site.expect("Miss", "/shared")
     for host in ("a.example", "www.b.example"):
         site.expect("Hit", "/shared", {"Host": host})
-        equal(site.expect("Miss", "/own", {"Host": host}).seen["headers"]["host"], host)
+        equal(site.expect("Miss", "/own", {"Host": host}).json()["headers"]["host"], host)
 
 
 @check
 def lifetimes_follow_the_ttl_table(mesh):
     floor = behavior("/ttl/100/*", **caching(mesh, (100, 1000, 10000)))
     off = behavior("/ttl/off/*", CachePolicyId=configs.CACHING_DISABLED)
-    site = mesh.site(caching(mesh, (0, 1000, 10000)), CacheBehaviors=items(floor, off))
+    site = create_site(mesh, caching(mesh, (0, 1000, 10000)), CacheBehaviors=items(floor, off))
     now = int(time.time())
     date, expires = (formatdate(at, usegmt=True) for at in (now, now + 500))
     for index, (minimum, status, headers, seconds) in enumerate(
@@ -156,7 +158,7 @@ def lifetimes_follow_the_ttl_table(mesh):
 
 @check
 def viewers_cannot_bypass_or_purge_the_cache(mesh):
-    site = mesh.site({"AllowedMethods": configs.all_methods()})
+    site = create_site(mesh, {"AllowedMethods": configs.all_methods()})
     first = site.expect("Miss", "/kept")
     for directive in ("no-cache", "no-store", "max-age=0"):
         site.expect("Hit", "/kept", {"Cache-Control": directive, "Pragma": "no-cache"})
@@ -169,7 +171,7 @@ def viewers_cannot_bypass_or_purge_the_cache(mesh):
 def edge_refuses_and_redirects_without_the_origin(mesh):
     redirect = behavior("/refused/redirect", ViewerProtocolPolicy="redirect-to-https")
     https = behavior("/refused/https", ViewerProtocolPolicy="https-only")
-    site = mesh.site(CacheBehaviors=items(redirect, https))
+    site = create_site(mesh, CacheBehaviors=items(redirect, https))
     site.expect("Error", "/refused", status=403, method="POST", body="a=1")
     site.expect("Error", "/refused", status=403, body="a=1")
     site.expect("Error", "/refused/https", status=403)
@@ -181,7 +183,7 @@ def edge_refuses_and_redirects_without_the_origin(mesh):
 
 @check
 def overlapping_and_descending_ranges_get_the_whole_object(mesh):
-    site = mesh.site()
+    site = create_site(mesh)
     whole = site.expect("Miss", "/ranges").text
     equal(site.expect("Hit", "/ranges", {"Range": "bytes=2-5"}, 206).text, whole[2:6])
     site.expect("Hit", "/ranges", {"Range": "bytes=0-1,100-101"}, 206)
@@ -192,7 +194,7 @@ def overlapping_and_descending_ranges_get_the_whole_object(mesh):
 
 @check
 def errors_are_cached_for_ten_seconds(mesh):
-    site = mesh.site()
+    site = create_site(mesh)
     for status in (404, 500, 503):
         target = f"/errors/{status}"
         answer(target, status=status)
@@ -206,51 +208,51 @@ def errors_are_cached_for_ten_seconds(mesh):
 @check
 def custom_error_page_is_an_error(mesh):
     page = {"ErrorCode": 404, "ResponsePagePath": "/app.html", "ResponseCode": "200"}
-    site = mesh.site(CustomErrorResponses=items(page))
+    site = create_site(mesh, CustomErrorResponses=items(page))
     answer("/app/route", status=404)
-    equal(site.expect("Error", "/app/route").seen["target"], "/app.html")
+    equal(site.expect("Error", "/app/route").json()["target"], "/app.html")
 
 
 @check
 def stale_copy_is_served_when_the_origin_fails(mesh):
-    site = mesh.site()
+    site = create_site(mesh)
     answer("/stale", {"Cache-Control": "max-age=1"})
     first = site.expect("Miss", "/stale")
     answer("/stale", status=503)
 
     def origin_has_failed():
-        equal(site.get("/stale").seen, first.seen)
+        equal(site.get("/stale").json(), first.json())
         return len(fetched("/stale")) > 1
 
     kit.until("the copy expires", origin_has_failed)
-    equal(site.get("/stale").seen, first.seen)
+    equal(site.get("/stale").json(), first.json())
 
 
 @check
 def origin_group_tries_the_primary_every_time(mesh):
     names = ("primary", "secondary")
-    origins = [configs.origin(mesh.origin, name, OriginPath=f"/{name}") for name in names]
+    origins = [configs.origin(mesh.site_origin, name, OriginPath=f"/{name}") for name in names]
     default = {"TargetOriginId": "group", "CachePolicyId": configs.CACHING_DISABLED}
     groups = items(configs.origin_group(*names))
-    site = mesh.site(default, Origins=items(*origins), OriginGroups=groups)
+    site = create_site(mesh, default, Origins=items(*origins), OriginGroups=groups)
     answer("/primary/page", status=503)
-    equal([site.get("/page").seen["target"] for _ in range(12)], ["/secondary/page"] * 12)
+    equal([site.get("/page").json()["target"] for _ in range(12)], ["/secondary/page"] * 12)
     equal(len(fetched("/primary/page")), 12)
     answer("/primary/page")
-    equal(site.get("/page").seen["target"], "/primary/page")
+    equal(site.get("/page").json()["target"], "/primary/page")
     answer("/primary/page", status=404)
     site.expect("Error", "/page", status=404)
 
 
 @check
 def signed_urls_need_a_key_of_the_group(mesh):
-    api = mesh.api
+    api = operator(mesh)
     old, new = (api.create(configs.PUBLIC_KEY, configs.public_key(number)) for number in (0, 1))
     group = api.create(configs.KEY_GROUP, configs.key_group(old))
-    site = mesh.site(configs.trusting(group))
+    site = create_site(mesh, configs.trusting(group))
     by_old = configs.signed(old, site.host, "/signed")
     by_new = configs.signed(new, site.host, "/signed", number=1)
-    equal(site.expect("Miss", by_old).seen["target"], "/signed")
+    equal(site.expect("Miss", by_old).json()["target"], "/signed")
     site.expect("Hit", configs.signed(old, site.host, "/signed", 900))
     expired = configs.signed(old, site.host, "/signed", -60)
     for target in ("/signed", expired, by_new, by_old.replace("/signed", "/other")):
@@ -262,9 +264,9 @@ def signed_urls_need_a_key_of_the_group(mesh):
 
 @check
 def changed_policy_reaches_its_distributions(mesh):
-    policy = mesh.api.create(configs.HEADERS_POLICY, configs.headers_policy())
+    policy = operator(mesh).create(configs.HEADERS_POLICY, configs.headers_policy())
     managed = behavior("/policy/managed", ResponseHeadersPolicyId=configs.SECURITY_HEADERS)
-    site = mesh.site({"ResponseHeadersPolicyId": policy}, CacheBehaviors=items(managed))
+    site = create_site(mesh, {"ResponseHeadersPolicyId": policy}, CacheBehaviors=items(managed))
     answer("/policy", {"X-Powered-By": "Python"})
     headers = site.get("/policy", {"Origin": "https://app.example"}).headers
     names = ("x-team", "x-frame-options", "access-control-allow-origin", "x-powered-by")
@@ -272,7 +274,7 @@ def changed_policy_reaches_its_distributions(mesh):
     equal(site.get("/policy/managed").headers["x-frame-options"], "SAMEORIGIN")
     _, etag = site.read()
     custom = items({"Header": "X-Team", "Value": "whales", "Override": True})
-    mesh.api.update(configs.HEADERS_POLICY, policy, CustomHeadersConfig=custom)
+    operator(mesh).update(configs.HEADERS_POLICY, policy, CustomHeadersConfig=custom)
     kit.until("the edge has the policy", lambda: site.get("/policy").headers["x-team"] == "whales")
     equal(site.read()[1], etag)
 
@@ -283,7 +285,9 @@ def no_viewer_gets_the_page_of_another(mesh):
     cookies = behavior("/mine/cookies", **forwarding(mesh, cookies=["session"]))
     user = behavior("/mine/user", **forwarding(mesh, headers=["X-User"]))
     vary = behavior("/mine/vary", OriginRequestPolicyId=configs.ALL_VIEWER)
-    site = mesh.site(caching(mesh, (100, 1000, 10000)), CacheBehaviors=items(cookies, user, vary))
+    site = create_site(
+        mesh, caching(mesh, (100, 1000, 10000)), CacheBehaviors=items(cookies, user, vary)
+    )
     for directive in ("private", "no-store"):
         answer(f"/mine/{directive}", {"Cache-Control": f"{directive}, max-age=600"})
         is_never_stored(site, f"/mine/{directive}")
@@ -300,5 +304,5 @@ def no_viewer_gets_the_page_of_another(mesh):
     for target, name in (("/mine/user", "x-user"), ("/mine/vary", "accept-language")):
         for edge, value in [(0, "de"), (0, "fr"), (1, "it"), (0, None), (1, "de")]:
             response = site.get(target, {name: value} if value else {}, edge=edge)
-            equal(response.seen["headers"].get(name), value, target)
+            equal(response.json()["headers"].get(name), value, target)
     site.expect("Hit", "/mine/vary", {"Accept-Language": "fr"})

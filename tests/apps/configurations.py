@@ -9,7 +9,9 @@ from pathlib import Path
 
 import kit
 import rules_kit
-from scripted_origin import Reply, ScriptedOrigin
+from harness.client import request
+from harness.origin import Reply, ScriptedOrigin
+from harness.ports import port_of
 
 FILES = Path(__file__).with_suffix("")
 VIDEO = "x" * 400 * 1024
@@ -75,12 +77,13 @@ def application(name):
 
 
 def visit(*arguments):
-    mesh = rules_kit.Mesh(*arguments)
-    other = ScriptedOrigin(application("other"), int(mesh.unused.split(":")[1]))
+    mesh = rules_kit.attach(*arguments)
+    other = ScriptedOrigin(application("other"), port_of(rules_kit.unused()))
     threading.Thread(target=other.serve_forever, daemon=True).start()
 
     def read(name):
-        return (FILES / name).read_text().replace("APP", mesh.origin).replace("OTHER", mesh.unused)
+        text = (FILES / name).read_text()
+        return text.replace("APP", mesh.site_origin).replace("OTHER", rules_kit.unused())
 
     shutil.copy(FILES / "vite.redirects", ".")
     for site in REQUESTS:
@@ -118,7 +121,7 @@ def visit(*arguments):
 def send(server, site, line, **options):
     method, target, *header = line.split(" ", 2)
     headers = {"Host": f"{site}.example"} | dict(it.split(": ") for it in header)
-    return rules_kit.request(server, target, headers, method, **options)
+    return request(server, target, method, headers=headers, **options)
 
 
 def compared(response):

@@ -12,8 +12,8 @@ import console_large
 import kit
 import rules_kit
 from console_kit import Browser, Keys
-from rules_kit import Mesh, request
-from scripted_origin import Reply
+from harness.client import request
+from harness.origin import Reply
 
 MARKUP = "<img/src=x/onerror=document.title='run'>"
 PAGE = b"<p>Hello</p>" * 1000
@@ -106,7 +106,7 @@ def create_site(day, browser):
     browser.keys(Keys.ENTER)
     browser.press("write it as TOML")
     browser.sees("Creates the site shop")
-    text = SHOP.format(origin=day.mesh.origin)
+    text = SHOP.format(origin=day.mesh.site_origin)
     browser.type("TOML", text.replace("aliases", "alias"))
     browser.sees("Line 3", "aliases")
     assert not browser.has("Apply…")
@@ -237,7 +237,9 @@ def edit_and_roll_back(day, browser):
     day.edit("www.shop.example", "mine.example")
     browser.press("Apply…")
     browser.sees("mine.example", within="dialog")
-    theirs = SHOP.format(origin=day.mesh.origin).replace('ample"]', 'ample", "theirs.example"]')
+    theirs = SHOP.format(origin=day.mesh.site_origin).replace(
+        'ample"]', 'ample", "theirs.example"]'
+    )
     Path("shop.toml").write_text(theirs)
     day.mesh.shoal("apply", "-f", "shop.toml")
     browser.press("Apply")
@@ -302,16 +304,16 @@ def advice(day, browser):
 
 def failing_origin(day, browser):
     site = "[[distribution]]\nname = 'blog'\naliases = ['blog.example']\n"
-    Path("blog.toml").write_text(f"{site}origin = 'http://{day.mesh.unused}'")
+    Path("blog.toml").write_text(f"{site}origin = 'http://{rules_kit.unused()}'")
     day.mesh.shoal("apply", "-f", "blog.toml")
     day.hosts = ["shop.example", "blog.example"]
     browser.go("/")
     browser.sees("of blog fails", within=".verdict")
     browser.press("blog")
-    browser.sees("most often with 502", "Last change", day.mesh.unused, within=".verdict")
+    browser.sees("most often with 502", "Last change", rules_kit.unused(), within=".verdict")
     browser.check("site-failing")
     browser.press("Health")
-    browser.sees("failing", day.mesh.unused)
+    browser.sees("failing", rules_kit.unused())
     browser.go("/sites", "blog.example", "failing", "healthy")
     browser.check("sites")
 
@@ -359,7 +361,9 @@ def rights(day, browser):
 
 
 def text_stays_text(day, browser):
-    Path("shop.toml").write_text(SHOP.format(origin=day.mesh.origin).replace("admin/*", MARKUP))
+    Path("shop.toml").write_text(
+        SHOP.format(origin=day.mesh.site_origin).replace("admin/*", MARKUP)
+    )
     day.mesh.shoal("apply", "-f", "shop.toml", "--yes")
     browser.go(HISTORY, MARKUP)
     assert not browser.js("return document.querySelector('main img')")
@@ -367,13 +371,13 @@ def text_stays_text(day, browser):
     assert "TrustedHTML" in browser.js(inject)
     browser.errors()
     other_site = {"Origin": "http://other.example", "Content-Type": "application/json"}
-    refused = request(day.admin, "/v1/invalidations", other_site, "POST", body='{"all": true}')
+    refused = request(day.admin, "/v1/invalidations", "POST", '{"all": true}', other_site)
     assert refused.status == 403
 
 
 def large_mesh(day, browser):
     site = "[[distribution]]\nname = 'site-{0}'\naliases = ['www.{0}.example']\norigin = '{1}'\n"
-    sites = [site.format(number, f"http://{day.mesh.origin}") for number in range(1000)]
+    sites = [site.format(number, f"http://{day.mesh.site_origin}") for number in range(1000)]
     Path("many.toml").write_text("".join(sites))
     day.mesh.shoal("apply", "-f", "many.toml")
     browser.open(console_large.start(day.admin))
@@ -408,7 +412,7 @@ STEPS = [
 
 def visit(axe_tools, screenshots, *arguments):
     browser = Browser(axe_tools, screenshots)
-    day = Day(Mesh(*arguments), browser)
+    day = Day(rules_kit.attach(*arguments), browser)
     for step in STEPS:
         began = time.monotonic()
         step(day, browser)

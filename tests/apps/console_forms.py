@@ -10,7 +10,7 @@ import kit
 import rules_kit
 from console_every_form import EveryForm
 from console_kit import Browser, Keys
-from scripted_origin import Reply
+from harness.origin import Reply
 
 
 def script(received):

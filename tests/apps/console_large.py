@@ -4,7 +4,7 @@ import json
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from rules_kit import request
+from harness.client import request
 
 REGIONS = ["africa", "americas", "asia", "europe", "oceania"]
 TIERS = ["edge"] * 14 + ["regional"] * 4 + ["shield"] * 2

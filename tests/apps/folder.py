@@ -3,14 +3,13 @@
 import atexit
 import gzip
 import re
-import signal
 import socketserver
 import subprocess
 import threading
 from pathlib import Path
 
 import kit
-from serve_kit import SHOAL, mesh
+from serve_kit import SHOAL, get, mesh
 
 
 class Application(socketserver.StreamRequestHandler):
@@ -21,7 +20,7 @@ class Application(socketserver.StreamRequestHandler):
 
 
 def serves(node, target, text, **headers):
-    kit.until(text, lambda: node.get(target, **headers).text == text)
+    kit.until(text, lambda: get(node, target, **headers).text == text)
 
 
 def site(name, origin):
@@ -34,16 +33,16 @@ Path("dist/.env").write_text("secret")
 first, second = mesh(2, "./dist")
 for number in range(20):
     Path(f"dist/{number}.txt").write_text(f"file {number}")
-    assert kit.expect(second.get(f"/{number}.txt")).text == f"file {number}"
+    assert kit.expect(get(second, f"/{number}.txt")).text == f"file {number}"
 serves(second, "/", "first")
 Path("dist/index.html").write_text("other")
 serves(second, "/", "other")
-assert kit.expect(second.get("/", Range="bytes=1-3"), 206).text == "the"
-kit.expect(second.get("/.env"), 404)
-assert "begins with a dot" in second.run("trace", f"http://{second.http}/.env")
+assert kit.expect(get(second, "/", Range="bytes=1-3"), 206).text == "the"
+kit.expect(get(second, "/.env"), 404)
+assert "begins with a dot" in second.shoal("trace", f"http://{second.http}/.env")
 
 Path("dist/1.pbf").write_bytes(gzip.compress(b"a tile"))
-assert kit.expect(second.get("/1.pbf")).content != b"a tile"
+assert kit.expect(get(second, "/1.pbf")).content != b"a tile"
 first.apply(
     '[[site]]\nname = "site"\norigin = "local://site via=node-1"\n'
     'origin_responses = [{ path_pattern = "*.pbf", content_encoding = "gzip" }]'
@@ -55,33 +54,34 @@ for origin in ["/etc", "./dist"]:
 for origin in ["local://other", "local://site", "local://site via=node-1"]:
     first.apply(site("other", origin))
     for node in [first, second]:
-        kit.expect(node.get("/", Host="other.example"), 502)
-assert "would publish" in first.run("serve", "--origin", ".", "--data-dir", "new", succeeds=False)
+        kit.expect(get(node, "/", Host="other.example"), 502)
+refused = first.mesh.run("serve", "--origin", ".", "--data-dir", "new")
+assert refused.returncode != 0 and "would publish" in refused.stderr, refused
 
 first.apply(site("home", "tunnel://home"))
-token = re.search(r"TOKEN=(\S+)", first.run("tunnel", "create", "home", "--site", "home"))[1]
+token = re.search(r"TOKEN=(\S+)", first.shoal("tunnel", "create", "home", "--site", "home"))[1]
 atexit.register(subprocess.Popen([SHOAL, "tunnel", "run", token, "--to", "./dist"]).kill)
 serves(second, "/", "other", Host="home.example")
 Path("dist/_headers").write_text("/staff/*\n  Basic-Auth: ann:secret\n")
 Path("dist/staff").mkdir()
 Path("dist/staff/a.txt").write_text("secret")
-kit.expect(second.get("/staff/a.txt", Host="home.example", **{"Shoal-Authenticated": "1"}), 403)
+kit.expect(get(second, "/staff/a.txt", Host="home.example", **{"Shoal-Authenticated": "1"}), 403)
 
-first.stop(signal.SIGTERM)
-first.start()
+first.stop()
+first.start().ready()
 Path("dist/new.txt").write_text("after a restart")
 serves(second, "/new.txt", "after a restart")
 
-first.run("folder", "wiki", "./dist", "--domain", "wiki.example")
+first.shoal("folder", "wiki", "./dist", "--domain", "wiki.example")
 first.apply(site("wiki", "local://wiki") + "\nrules = [{ block = true }]")
 Path("dist/guarded.txt").write_text("only for the wiki")
-kit.expect(second.get("/guarded.txt"), 502)
-first.run("delete", "site", "wiki")
+kit.expect(get(second, "/guarded.txt"), 502)
+first.shoal("delete", "site", "wiki")
 serves(second, "/guarded.txt", "only for the wiki")
 
 server = socketserver.ThreadingUnixStreamServer("app.sock", Application)
 server.daemon_threads = True
 threading.Thread(target=server.serve_forever, daemon=True).start()
-first.stop(signal.SIGTERM)
-first.start("--origin", "unix:app.sock")
+first.stop()
+first.start(once=["--origin", "unix:app.sock"]).ready()
 serves(second, "/app", "socket")

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import kit
 import requests
-from serve_kit import mesh
+from serve_kit import get, mesh
 
 SEED = int(sys.argv[1] or random.randrange(1 << 32))
 WAYS = ["link", "rsync", "copy", "remove and copy"] * 2
@@ -86,7 +86,7 @@ def view(seed, number, may_fail, is_over):
         # A new query reaches the folder.
         target = path + own.choice(["", f"?{own.random()}"])
         try:
-            response = own.choice(nodes).get(target)
+            response = get(own.choice(nodes), target)
         except requests.RequestException:
             assert may_fail, target
             continue
@@ -108,9 +108,9 @@ Path("current").symlink_to(build(0))
 nodes = mesh(3, "./current")
 nodes[0].apply(SITE)
 slow = [f"-etrace={LOOKUPS}", f"-einject={LOOKUPS}:delay_exit=2000"]
-tracer = subprocess.Popen(["strace", "-qqf", "-o/dev/null", f"-p{nodes[0].process.pid}", *slow])
+tracer = subprocess.Popen(["strace", "-qqf", "-o/dev/null", f"-p{nodes[0].pid}", *slow])
 atexit.register(tracer.kill)
-status = Path(f"/proc/{nodes[0].process.pid}/status")
+status = Path(f"/proc/{nodes[0].pid}/status")
 kit.until("the slow file system", lambda: f"TracerPid:\t{tracer.pid}" in status.read_text())
 
 parts = 0
@@ -130,12 +130,12 @@ for number, way in enumerate(rng.sample(WAYS, len(WAYS)), 1):
             is_over.set()
         for node in nodes:
             for page in ["/", "/about", "/style.css"]:
-                assert kit.expect(node.get(page)).text == f"release {number}", page
+                assert kit.expect(get(node, page)).text == f"release {number}", page
             path, text = script(number)
-            assert kit.expect(node.get(path)).text == text
-            assert [node.get(it).status_code for it in CLOSED] == [403, 403, 404]
+            assert kit.expect(get(node, path)).text == text
+            assert [get(node, it).status_code for it in CLOSED] == [403, 403, 404]
         parts += sum(viewer.result() for viewer in viewers)
 
 assert parts > 0, "no viewer has met a file that was being written"
 path = script(len(WAYS))[0]
-kit.until("the lifetime", lambda: nodes[2].get(path).headers["Cache-Control"] == "max-age=3600")
+kit.until("the lifetime", lambda: get(nodes[2], path).headers["Cache-Control"] == "max-age=3600")

@@ -6,7 +6,7 @@ from pathlib import Path
 from urllib.parse import urljoin, urlsplit
 
 import kit
-from serve_kit import mesh
+from serve_kit import get, mesh
 
 TOOLS = Path(__file__).parents[2] / "target/site-tools/bin"
 SOURCES = {
@@ -58,7 +58,7 @@ def crawl(node, host):
     seen, waiting = {"/"}, ["/"]
     while waiting:
         path = waiting.pop()
-        response = node.get(path, Host=host)
+        response = get(node, path, Host=host)
         assert response.status_code in (200, 307), f"{host}{path}: {response.status_code}"
         is_page = response.headers.get("Content-Type") == "text/html"
         links = Links(response.content.decode()).found if is_page else []
@@ -77,14 +77,14 @@ Path("empty").mkdir()
 nodes = mesh(3, "./empty")
 for node, (name, words) in zip(nodes, BUILDS.items(), strict=True):
     subprocess.run([TOOLS / name, *words], cwd=name, check=True)
-    node.run("folder", name, f"./{name}/out", "--domain", f"{name}.example", "--allow", ".net")
+    node.shoal("folder", name, f"./{name}/out", "--domain", f"{name}.example", "--allow", ".net")
 
 for name, expected in EXPECTED.items():
     host = f"{name}.example"
     for node in nodes:
-        kit.until(host, lambda node=node, host=host: node.get("/", Host=host).ok)
+        kit.until(host, lambda node=node, host=host: get(node, "/", Host=host).ok)
         reached = crawl(node, host)
         assert expected <= reached, reached
 for name in ["mkdocs", "hugo"]:
-    missing = kit.expect(nodes[2].get("/no/such/page", Host=f"{name}.example"), 404)
+    missing = kit.expect(get(nodes[2], "/no/such/page", Host=f"{name}.example"), 404)
     assert missing.content == Path(name, "out/404.html").read_bytes()

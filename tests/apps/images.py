@@ -18,6 +18,7 @@ import requests
 import serve_kit
 from console_kit import Browser
 from PIL import Image, ImageChops, ImageCms, ImageDraw, ImageOps, ImageStat, PngImagePlugin
+from serve_kit import get
 
 PROFILES = Path("/usr/share/color/icc/ghostscript")
 WEBP = {"Accept": "image/webp,*/*"}
@@ -26,11 +27,11 @@ FETCHES = Counter()
 
 
 def respond(request):
-    FETCHES[request.path] += 1
-    extension = request.path.rpartition(".")[2]
+    FETCHES[request.target] += 1
+    extension = request.target.rpartition(".")[2]
     media_type = "text/html" if extension == "html" else f"image/{extension}"
     headers = {"Content-Type": media_type, "Cache-Control": "max-age=600", "ETag": '"1"'}
-    return (200, headers, FILES[request.path]) if request.path in FILES else (404, {}, b"")
+    return (200, headers, FILES[request.target]) if request.target in FILES else (404, {}, b"")
 
 
 def start(count):
@@ -119,18 +120,18 @@ def gallery():
     expected = publish_gallery()
     for path, wanted in expected.items():
         for query in ["w=300", "h=200&fm=jpg", "w=300&fm=png"]:
-            response = node.get(f"{path}?{query}", **WEBP)
+            response = get(node, f"{path}?{query}", **WEBP)
             got = opened(response)
             # The original's own pixels, if they have fewer bytes.
             is_original = got.size == wanted.size and len(response.content) <= len(FILES[path])
             assert got.size == (300, 200) or is_original, (path, query, got.size)
             assert (error := difference(got, wanted)) < 4, (path, query, error)
             assert b"secret" not in response.content and not got.getexif(), (path, query)
-    assert opened(node.get("/alpha.png?w=300", **WEBP)).getpixel((0, 0))[3] == 0
-    assert opened(node.get("/lossy.webp?w=2000")).size == (1203, 802)
-    assert opened(node.get("/orientation-6.jpeg?w=100&h=300&fit=crop")).size == (100, 300)
-    kit.until("WebP", lambda: opened(node.get("/alpha.png", **WEBP)).format == "WEBP")
-    assert opened(node.get("/alpha.png", **WEBP)).tobytes() == expected["/alpha.png"].tobytes()
+    assert opened(get(node, "/alpha.png?w=300", **WEBP)).getpixel((0, 0))[3] == 0
+    assert opened(get(node, "/lossy.webp?w=2000")).size == (1203, 802)
+    assert opened(get(node, "/orientation-6.jpeg?w=100&h=300&fit=crop")).size == (100, 300)
+    kit.until("WebP", lambda: opened(get(node, "/alpha.png", **WEBP)).format == "WEBP")
+    assert opened(get(node, "/alpha.png", **WEBP)).tobytes() == expected["/alpha.png"].tobytes()
     show(node, list(expected))
     assert {FETCHES[path] for path in expected} == {1}
 
@@ -175,8 +176,8 @@ def workers():
         Image.frombytes("RGB", (1800, 1600), os.urandom(1800 * 1600 * 3)),
         compress_level=0,
     )
-    nodes[1].get("/large.png")
-    assert "WebP" in nodes[0].run("advise")
+    get(nodes[1], "/large.png")
+    assert "WebP" in nodes[0].shoal("advise")
     switch_on()
     publish("/new.jpeg", chart())
     commands = [
@@ -203,13 +204,11 @@ def workers():
 def get_and_kill(nodes, target, most):
     killed = set()
     with ThreadPoolExecutor() as pool:
-        response = pool.submit(nodes[1].get, target)
+        response = pool.submit(get, nodes[1], target)
         while not response.done() and len(killed) < most:
             with suppress(OSError):
                 lists = [
-                    it
-                    for node in nodes
-                    for it in Path(f"/proc/{node.process.pid}/task").glob("*/children")
+                    it for node in nodes for it in Path(f"/proc/{node.pid}/task").glob("*/children")
                 ]
                 for pid in "".join(it.read_text() for it in lists).split():
                     os.kill(int(pid), signal.SIGKILL)
@@ -228,10 +227,10 @@ def check_bad_files(node):
         ("bytes.jpeg", good.ljust(32 * 1024 * 1024 + 1), "image-too-large"),
     ]:
         FILES[f"/{name}"] = content
-        assert_original(node.get(f"/{name}?w=64"), f"/{name}", reason)
+        assert_original(get(node, f"/{name}?w=64"), f"/{name}", reason)
     for path in ["/animation.png", "/animation.webp"]:
         publish(path, chart(), save_all=True, append_images=[chart().rotate(9)])
-        assert_original(node.get(f"{path}?w=64"), path, "image-unchanged", "max-age=600")
+        assert_original(get(node, f"{path}?w=64"), path, "image-unchanged", "max-age=600")
 
 
 def losses():
@@ -243,7 +242,7 @@ def losses():
     before = counts(node)["computed"]
     publish("/small.png", photograph((200, 150)))
     sizes = [f"/small.png?w={w}&h={h}" for w in (256, 300, 384) for h in (200, 500)]
-    assert len({node.get(it, **WEBP).content for it in sizes}) == 1
+    assert len({get(node, it, **WEBP).content for it in sizes}) == 1
     assert counts(node)["computed"] == before + 1
 
 
@@ -266,14 +265,14 @@ def check_never_larger(node):
     publish("/turned.webp", photograph((900, 600)), quality=5, exif=gps)
     # Browsers ignore the orientation in a WebP, so no size of it is turned.
     for query, size in {"w=300": (300, 200), "w=1920&q=95": (900, 600)}.items():
-        response = node.get(f"/turned.webp?{query}", **WEBP)
+        response = get(node, f"/turned.webp?{query}", **WEBP)
         assert len(response.content) < len(FILES["/turned.webp"]), query
         assert b"secret" not in response.content
         assert ImageOps.exif_transpose(opened(response)).size == size
     for path in ["/qr.png", "/screenshot.png", "/coarse.webp", "/coarse.jpeg", "/turned.png"]:
         upright = ImageOps.exif_transpose(Image.open(io.BytesIO(FILES[path])))
         for query in ["w=640", "w=1920&q=95"]:
-            response = node.get(f"{path}?{query}", **WEBP)
+            response = get(node, f"{path}?{query}", **WEBP)
             assert len(response.content) < len(FILES[path]), (path, query)
             assert b"secret" not in response.content
             assert difference(ImageOps.exif_transpose(opened(response)), upright) < 6, (path, query)
@@ -282,16 +281,16 @@ def check_never_larger(node):
     FILES["/unended.jpeg"] = FILES["/stray.jpeg"][:-2]
     FILES["/stray.jpeg"] = FILES["/stray.jpeg"].replace(b"\xff\xdb", bytes(18) + b"\xff\xdb", 1)
     for target in ["/card.png?w=600&h=315&fit=crop", "/stray.jpeg?q=95", "/unended.jpeg?q=95"]:
-        response = node.get(target)
+        response = get(node, target)
         assert "Shoal-Original-Bytes" in response.headers, target
         assert len(response.content) <= len(FILES[target.partition("?")[0]]), target
-    assert opened(node.get("/qr.png?w=640&fm=jpg")).format == "JPEG"
+    assert opened(get(node, "/qr.png?w=640&fm=jpg")).format == "JPEG"
     before = counts(node)["computed"]
-    assert opened(node.get("/coarse.jpeg?w=1920&q=95&fm=webp")).format == "WEBP"
+    assert opened(get(node, "/coarse.jpeg?w=1920&q=95&fm=webp")).format == "WEBP"
     assert counts(node)["computed"] == before
-    assert opened(node.get("/coarse.webp?w=1920")).format == "JPEG"
-    assert opened(node.get("/qr.png?w=300&h=100&fit=crop", **WEBP)).size == (300, 100)
-    assert b"VP8L" in node.get("/screenshot.png?w=1920&fm=webp").content[:40]
+    assert opened(get(node, "/coarse.webp?w=1920")).format == "JPEG"
+    assert opened(get(node, "/qr.png?w=300&h=100&fit=crop", **WEBP)).size == (300, 100)
+    assert b"VP8L" in get(node, "/screenshot.png?w=1920&fm=webp").content[:40]
 
 
 def check_nothing_lost(node):
@@ -323,11 +322,11 @@ def check_nothing_lost(node):
     # The conversions take turns, so the last ones show that the first have been tried.
     for path, options in (unchanged | converted).items():
         publish(path, photograph((300, 200)), quality=98, **options)
-        node.get(path, **WEBP)
+        get(node, path, **WEBP)
     for path in converted:
-        kit.until(path, lambda path=path: opened(node.get(path, **WEBP)).format == "WEBP")
+        kit.until(path, lambda path=path: opened(get(node, path, **WEBP)).format == "WEBP")
     for path in unchanged:
-        assert node.get(path, **WEBP).content == FILES[path], path
+        assert get(node, path, **WEBP).content == FILES[path], path
 
 
 def check_unusual_files(node):
@@ -335,10 +334,10 @@ def check_unusual_files(node):
         path = f"/progressive-{progressive}.jpeg"
         publish(path, photograph((900, 600)), progressive=progressive)
         FILES[f"/cut{path}"] = FILES[path][:-2]
-        whole, cut = (opened(node.get(f"{folder}{path}?w=300")) for folder in ["", "/cut"])
+        whole, cut = (opened(get(node, f"{folder}{path}?w=300")) for folder in ["", "/cut"])
         assert cut.width == 300 and cut.tobytes() == whole.tobytes()
     publish("/phone.jpeg", Image.new("RGB", (8160, 6144), "teal"))
-    assert opened(node.get("/phone.jpeg?w=640", **WEBP)).width == 640
+    assert opened(get(node, "/phone.jpeg?w=640", **WEBP)).width == 640
 
 
 def assert_original(response, path, reason, control="no-store"):

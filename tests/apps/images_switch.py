@@ -13,6 +13,7 @@ from urllib.parse import parse_qs, quote, urlsplit
 import serve_kit
 from console_kit import Browser
 from PIL import Image
+from serve_kit import get
 
 MODIFIED = time.time() - 90 * 86400
 VALIDATORS = {"ETag": '"65a1b2c3-1f4"', "Last-Modified": formatdate(MODIFIED, usegmt=True)}
@@ -50,7 +51,7 @@ PHOTO = encoded(900, "jpeg", 95)
 
 def respond(request):
     """A path is /KIND/RUN/photo.jpg. `/_next/image` is as in Next.js 16."""
-    url = urlsplit(request.path)
+    url = urlsplit(request.target)
     query = {name: value for name, [value] in parse_qs(url.query).items()}
     headers = {"Date": formatdate(usegmt=True)}
     if url.path == "/page":
@@ -82,9 +83,9 @@ def visit(nodes, kind, run, has_cookie):
     for number, node in enumerate(nodes * 2):
         cookie = {"Cookie": f"session={number}"} if has_cookie else {}
         for url in urls(kind, run):
-            first = node.get(url, **BROWSER, **cookie)
+            first = get(node, url, **BROWSER, **cookie)
             condition = {"If-None-Match": first.headers["ETag"]} if "ETag" in first.headers else {}
-            second = node.get(url, **BROWSER, **cookie, **condition)
+            second = get(node, url, **BROWSER, **cookie, **condition)
             assert first.ok and second.ok, (url, first.headers, second.headers)
             sizes += [len(first.content), len(second.content)]
     return sizes

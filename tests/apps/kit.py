@@ -6,15 +6,17 @@ Both run in one temporary directory. The test ends everything that they have sta
 
 import os
 import re
-import shutil
-import socket
 import subprocess
 import sys
-import time
 from pathlib import Path
 
-# Seconds that one step may take on a busy machine.
-TIMEOUT = 60
+from harness.ports import free_port, is_listening
+from harness.processes import program
+from harness.waiting import TIMEOUT_SECONDS as TIMEOUT
+from harness.waiting import until
+
+__all__ = ["TIMEOUT", "free_port", "is_listening", "program", "until"]
+__all__ += ["expect", "main", "nginx", "php"]
 
 
 def main(serve, visit):
@@ -24,25 +26,11 @@ def main(serve, visit):
         visit(*sys.argv[2:])
 
 
-def until(what, look):
-    """Returns the first true value of `look`."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (seen := look()):
-        assert time.monotonic() < deadline, f"not within {TIMEOUT} s: {what}"
-        time.sleep(0.05)
-    return seen
-
-
 def expect(response, status=200):
     request = response.request
     seen = f"{response.status_code} {response.headers} {response.text[:2000]}"
     assert response.status_code == status, f"{request.method} {request.url}: {seen}"
     return response
-
-
-def program(name):
-    """Debian has servers in /usr/sbin, which only root has in PATH."""
-    return shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
 
 
 def php(port, root, address="127.0.0.1"):
@@ -70,20 +58,6 @@ def php(port, root, address="127.0.0.1"):
     """,
         address=address,
     )
-
-
-def free_port():
-    """Leaves the port in TIME_WAIT, so that only a server with SO_REUSEADDR gets it meanwhile."""
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        address = listener.getsockname()
-        with socket.create_connection(address):
-            listener.accept()[0].close()
-        return address[1]
-
-
-def is_listening(port, address="127.0.0.1"):
-    with socket.socket() as probe:
-        return probe.connect_ex((address, port)) == 0
 
 
 def nginx(port, server, main="", http="", address="127.0.0.1"):

@@ -12,21 +12,20 @@ import sys
 import time
 from contextlib import closing
 from pathlib import Path
-from signal import SIGKILL, SIGTERM
 
 import kit
 import requests
 from console_kit import Browser
-from serve_kit import mesh, server, settle
+from serve_kit import get, mesh, server, settle
 
 seen = []
 origin_down = []
 
 
 def respond(request):
-    status = 503 if origin_down else int((re.findall(r"^/(\d{3})/", request.path) or [200])[0])
-    body = b"x" * 100 * len(request.path)
-    seen.append((request.path, request.headers, len(body)))
+    status = 503 if origin_down else int((re.findall(r"^/(\d{3})/", request.target) or [200])[0])
+    body = b"x" * 100 * len(request.target)
+    seen.append((request.target, request.headers, len(body)))
     return status, {"Cache-Control": "max-age=600"}, body
 
 
@@ -41,7 +40,7 @@ def history():
     def visit(name):
         for number in range(90):
             status = [200, 200, 404, 200, 301][number % 5]
-            nodes[number % 3].get(f"/{status}/{name}-{number % 7}", Host="shop.example")
+            get(nodes[number % 3], f"/{status}/{name}-{number % 7}", Host="shop.example")
 
     def report(*more):
         return first.json("top", "--site=shop", "--last=30d", *more)
@@ -54,29 +53,29 @@ def history():
             )
 
     visit("stopped")
-    second.stop(SIGTERM)
+    second.stop()
     assert report()["silent"] == [second.name]
-    second.start()
+    second.start().ready()
     settle(nodes)
     visit("killed")
-    third.get("/killed-last")
+    get(third, "/killed-last")
     kit.until("the node writes by itself", lambda: stored(third))
-    third.stop(SIGKILL)
-    third.start()
+    third.kill()
+    third.start().ready()
     settle(nodes)
-    first.run("retire", third.name)
+    first.shoal("retire", third.name)
     assert report()["total"]["requests"] == 180
     visit("retired")
-    third.stop(SIGTERM)
-    first.run("delete", "node", third.name, "--force")
+    third.stop()
+    first.shoal("delete", "node", third.name, "--force")
     kit.until("all are counted", lambda: report()["total"]["requests"] == 270)
     found = report("--by=agent")
     assert not found["silent"]
     assert [(it["name"], it["requests"]) for it in found["ranking"]["values"]] == [
         ("python-requests", 270)
     ]
-    first.stop(SIGTERM)
-    second.stop(SIGTERM)
+    first.stop()
+    second.stop()
 
     logs = [
         gzip.decompress(it.read_bytes()) if it.suffix == ".gz" else it.read_bytes()
@@ -105,27 +104,27 @@ def search():
         SHOP.replace('"shop"', '"site"').replace('"shop.example"', '"localhost", "127.0.0.1"')
     )
     secrets = {"Cookie": "a=SECRET", "Referer": "https://news.example/SECRET", "User-Agent": "=1+1"}
-    blocked = second.get("/admin?key=SECRET", Host="shop.example", **secrets)
+    blocked = get(second, "/admin?key=SECRET", Host="shop.example", **secrets)
     refused = blocked.headers["Shoal-Request-Id"]
     assert refused in blocked.text
     for number, node in enumerate([first, second] * 4):
-        failed = node.get(f"/500/{number}", **{"Shoal-Request-Id": "forged"})
+        failed = get(node, f"/500/{number}", **{"Shoal-Request-Id": "forged"})
         assert seen[-1][1].get_all("Shoal-Request-Id") == [failed.headers["Shoal-Request-Id"]]
         for other in range(4):
-            node.get(f"/fine/{number}/{other}")
+            get(node, f"/fine/{number}/{other}")
 
     def find(*filters, **options):
         return [
             json.loads(line)
-            for line in first.run("tail", "--json", *filters, **options).splitlines()
+            for line in first.shoal("tail", "--json", *filters, **options).splitlines()
         ]
 
     kit.until(
         "the access log has the id",
         lambda: any(refused in it.read_text() for it in second.data.glob("logs/*.log")),
     )
-    second.stop(SIGTERM)
-    second.start()
+    second.stop()
+    second.start().ready()
     settle([first, second])
     first.apply(SHOP + rule % "new" + rule % "admin")
     [record] = find("--id", refused)
@@ -135,9 +134,9 @@ def search():
     assert len(find("--last=1h", "--address=127.0.0.1")) == 9
     assert all(b"SECRET" not in it.read_bytes() for it in Path().glob("node-*/history/*"))
 
-    made = first.run("token", "create", "ci", "--can=read,write", "--site=shop", "--expires=5d")
+    made = first.shoal("token", "create", "ci", "--can=read,write", "--site=shop", "--expires=5d")
     token = re.search(r"shoal_\S+", made)[0]
-    assert "token ci" not in first.run("top")
+    assert "token ci" not in first.shoal("top")
     assert find("--last=1h", token=token) == [record]
     sites = first.json("top", "--by=site", token=token)["ranking"]["values"]
     assert [it["name"] for it in sites] == ["shop"]
@@ -156,7 +155,7 @@ def search():
         ],
         check=True,
     )
-    first.run("import", "certificate", "old", "--chain=c.pem", "--key=k.pem")
+    first.shoal("import", "certificate", "old", "--chain=c.pem", "--key=k.pem")
     # The token has most of its five days left.
     problems = [it["id"] for it in second.json("top")["troubles"]]
     assert [it for it in problems if "expiry" in it] == ["expiry/certificate/old"]
@@ -210,8 +209,8 @@ def notifications():
     failures = []
 
     def receive(request):
-        if request.path == "/alive":
-            heartbeats.append(request.command)
+        if request.target == "/alive":
+            heartbeats.append(request.method)
         elif failures:
             return failures.pop(), {}, b""
         else:
@@ -246,16 +245,16 @@ def notifications():
     shown = [
         first.apply(file),
         first.apply(file),
-        second.run("get", "notifications"),
-        second.run("audit"),
+        second.shoal("get", "notifications"),
+        second.shoal("audit"),
     ]
     assert "SECRET" not in "".join(shown)
     assert "unchanged" in shown[1], shown
-    third.run("test", "notification", "ops")
+    third.shoal("test", "notification", "ops")
     assert messages == ["test"]
 
     def visit():
-        second.get(f"/{time.time()}", Host="shop.example")
+        get(second, f"/{time.time()}", Host="shop.example")
 
     failures.append(500)
     origin_down.append(True)
@@ -264,16 +263,16 @@ def notifications():
     expect("problem.ended origin/shop/origin", visit)
 
     [leader] = [node for node in nodes if node.name == second.json("status")["leader"]]
-    leader.stop(SIGKILL)
+    leader.kill()
     expect(f"problem.began down/{leader.name}")
-    leader.start()
+    leader.start().ready()
     expect(f"problem.ended down/{leader.name}")
 
-    first.stop(SIGKILL)
-    second.stop(SIGKILL)
+    first.kill()
+    second.kill()
     expect("problem.began quorum")
-    first.start()
-    second.start()
+    first.start().ready()
+    second.start().ready()
     expect("problem.ended quorum")
     assert len(heartbeats) > 3
 
@@ -305,16 +304,16 @@ def alarms():
         + "rules = [{ respond.status = 503 }]\n"
         + f'[[notification]]\nname = "ops"\nurl = "http://{server(receive)}/"'
     )
-    assert re.search(r"Last change, .*: site", second.run("top"))
-    assert second.get("/", Host="quiet.example").status_code == 502
+    assert re.search(r"Last change, .*: site", second.shoal("top"))
+    assert get(second, "/", Host="quiet.example").status_code == 502
     deadline = time.monotonic() + 150
     while not (of_sites(messages) and metric()) and time.monotonic() < deadline:
         for at in range(6):
             node = [first, second][at % 2]
-            node.get(f"/{200 if at else 500}/cart;a?SECRET={time.time()}", Host="shop.example")
-            node.get("/", Host="closed.example")
+            get(node, f"/{200 if at else 500}/cart;a?SECRET={time.time()}", Host="shop.example")
+            get(node, "/", Host="closed.example")
             for _ in range(5):
-                node.get("/", Host="busy.example")
+                get(node, "/", Host="busy.example")
         time.sleep(0.5)
     [message] = of_sites(messages)
     expected = r"viewers of shop get errors\. \d+ of \d+ requests failed, most often with 500 at "
@@ -324,7 +323,7 @@ def alarms():
     for options, ids in [([], ["errors/shop"]), (["--site=busy"], []), (["--site=closed"], [])]:
         shown = of_sites(second.json("top", "--last=1h", *options)["troubles"])
         assert [it["id"] for it in shown] == ids
-    assert "Viewers of shop get errors" in first.run("status")
+    assert "Viewers of shop get errors" in first.shoal("status")
 
 
 SCENARIOS = {"history": history, "search": search, "notifications": notifications, "alarms": alarms}

@@ -16,6 +16,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from harness.ports import port_of
 from rules_kit import fetched
 
 OAUTH2_PROXY = Path(__file__).parents[2] / "target/auth-tools/bin/oauth2-proxy"
@@ -23,7 +24,7 @@ PAGE = {"Accept": "text/html"}
 
 
 def visit(*arguments):
-    mesh = rules_kit.Mesh(*arguments)
+    mesh = rules_kit.attach(*arguments)
     port = kit.free_port()
     claims = {"sub": "ann", "email": "ann@shop.example", "groups": ["staff", "editors"]}
     provider = [sys.executable, "-m", "oidc_provider_mock", f"--port={port}"]
@@ -38,7 +39,7 @@ def visit(*arguments):
 
 def start_proxy(mesh, issuer):
     flags = {
-        "http-address": mesh.unused,
+        "http-address": rules_kit.unused(),
         "provider": "oidc",
         "oidc-issuer-url": issuer,
         "redirect-url": f"http://{mesh.edges[0]}/oauth2/callback",
@@ -56,13 +57,13 @@ def start_proxy(mesh, issuer):
         "whitelist-domain": mesh.edges[0],
     }
     subprocess.Popen([OAUTH2_PROXY, *(f"--{name}={it}" for name, it in flags.items())])
-    kit.until("oauth2-proxy listens", lambda: kit.is_listening(int(mesh.unused.split(":")[1])))
+    kit.until("oauth2-proxy listens", lambda: kit.is_listening(port_of(rules_kit.unused())))
     Path("site.toml").write_text(f"""
         [[site]]
         name = "site"
         origins = [
-          {{ id = "origin", domain_name = "{mesh.origin}" }},
-          {{ id = "sso", domain_name = "{mesh.unused}" }},
+          {{ id = "origin", domain_name = "{mesh.site_origin}" }},
+          {{ id = "sso", domain_name = "{rules_kit.unused()}" }},
         ]
         [[site.cache_behaviors]]
         path_pattern = "/oauth2/*"
@@ -70,7 +71,7 @@ def start_proxy(mesh, issuer):
         cache_policy = "CachingDisabled"
         [[site.rules]]
         when.not.path = "/oauth2/*"
-        forward_auth.url = "http://{mesh.unused}/oauth2/auth"
+        forward_auth.url = "http://{rules_kit.unused()}/oauth2/auth"
         forward_auth.sign_in_url = "/oauth2/start"
         forward_auth.copy_headers = ["X-Auth-Request-Email", "Authorization"]
         [[site.rules]]
@@ -124,18 +125,18 @@ def discovery(mesh, issuer, token):
     }
     rule = '[[distribution.rules]]\nwhen.path = "/{}"\njwt = {{ {}, {} }}\n'
     written = [rule.format(name, common, keys) for name, keys in rules.items()]
-    mesh.apply('logging.format = "json"\n' + "".join(written))
+    rules_kit.apply_site(mesh, 'logging.format = "json"\n' + "".join(written))
     bearer = {"Authorization": f"Bearer {token}"}
-    assert mesh.get("/bearer", bearer).seen["headers"]["x-user"] == "ann"
+    assert mesh.get("/bearer", bearer).json()["headers"]["x-user"] == "ann"
     statuses = [
         mesh.get(f"/{it}", bearer).status for it in ("audience", "editors", "admins", "header")
     ]
     assert statuses == [401, 200, 403, 401], statuses
     assert mesh.get("/bearer", {"Authorization": f"Bearer {token[:-8]}AAAAAAAA"}).status == 401
 
-    assert "x-assertion" not in mesh.get("/header", {"X-Assertion": token}).seen["headers"]
+    assert "x-assertion" not in mesh.get("/header", {"X-Assertion": token}).json()["headers"]
     assert mesh.get("/header", {"X-Assertion": f"Bearer {token}"}).is_hit
-    assert mesh.get(f"/query?a=1&access_token={token}").seen["target"] == "/query?a=1"
+    assert mesh.get(f"/query?a=1&access_token={token}").json()["target"] == "/query?a=1"
     assert mesh.get("/query?a=1", bearer).is_hit and len(fetched("/query")) == 1
     assert mesh.get(f"/query?last=1&access_token={token}x").status == 401
 
@@ -185,7 +186,7 @@ def key_files(mesh):
         Path(f"{at}.key").write_bytes(content)
         settings = f'algorithm = "{algorithm}", key_file = "{at}.key", audience = "app"'
         rules += f'[[distribution.rules]]\nwhen.path = "/{at}"\njwt = {{ {settings} }}\n'
-    mesh.apply(rules)
+    rules_kit.apply_site(mesh, rules)
     for at, (algorithm, key, _, status) in enumerate(cases):
         # As in the access tokens of Amazon Cognito.
         for client, expected in [("app", status), ("other", 401)]:
@@ -197,11 +198,11 @@ def key_files(mesh):
 def failing_issuers(mesh, token):
     for url, cause in [
         (f"http://127.0.0.1:{kit.free_port()}/keys", "refused"),
-        (f"http://{mesh.origin}/page", "no JWKS"),
+        (f"http://{mesh.site_origin}/page", "no JWKS"),
     ]:
         settings = f'algorithm = "RS256", jwks_url = "{url}?secret", audience = "shop"'
         issuer = jwt.decode(token, options={"verify_signature": False})["iss"]
-        mesh.apply(f"rules.jwt = {{ {settings}, issuer = '{issuer}' }}")
+        rules_kit.apply_site(mesh, f"rules.jwt = {{ {settings}, issuer = '{issuer}' }}")
         assert mesh.get("/", {"Authorization": f"Bearer {token}"}).status == 503
         troubles = [it["what"] for it in json.loads(mesh.shoal("top", "--json"))["troubles"]]
         assert any(f"{url}: " in it and cause in it for it in troubles), troubles

@@ -38,8 +38,8 @@ def read(browser, target):
 
 
 def visit(*arguments):
-    mesh = rules_kit.Mesh(*arguments)
-    mesh.apply(SITE)
+    mesh = rules_kit.attach(*arguments)
+    rules_kit.apply_site(mesh, SITE)
     assert mesh.get("/search", PAGE).status == 403
     for scripts in [True, False]:
         with chromium(f"http://{mesh.edges[0]}", scripts) as browser:

@@ -14,6 +14,7 @@ import threading
 import time
 import uuid
 from collections import Counter
+from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
@@ -26,6 +27,7 @@ import serve_kit
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from serve_kit import get
 
 ROOT = Path(__file__).parents[2]
 MIB = 1 << 20
@@ -238,8 +240,8 @@ def registry():
         for node in nodes:
             for blob in blobs:
                 path = f"/v2/team/app/blobs/sha256:{blob}"
-                kit.expect(node.get(path), 401)
-                kit.expect(node.get(path, Authorization=powerless), 401)
+                kit.expect(get(node, path), 401)
+                kit.expect(get(node, path, Authorization=powerless), 401)
 
     def pull_during_a_fill(tag, sizes):
         blobs = push(origin, tag, sizes)
@@ -303,7 +305,7 @@ def hub():
         headers = {"ETag": '"of-the-cdn"', "Accept-Ranges": "bytes"}
         if request.headers["If-None-Match"] == headers["ETag"]:
             return 304, headers, b""
-        if request.command == "GET":
+        if request.method == "GET":
             downloads.append(request.headers["Range"])
         return 200, headers, weights
 
@@ -312,11 +314,11 @@ def hub():
     commits = ["1" * 40]
 
     def resolve(request):
-        if request.path == "/model/resolve/main/config.json":
+        if request.target == "/model/resolve/main/config.json":
             headers = {"ETag": f'"{commits[-1]}"', "X-Repo-Commit": commits[-1]}
             headers["Last-Modified"] = "Sat, 01 Jan 1994 00:00:00 GMT"
             return 200, headers, commits[-1].encode()
-        if request.path != "/team/model/resolve/main/weights.bin":
+        if request.target != "/team/model/resolve/main/weights.bin":
             return 404, {}, b""
         if request.headers["Authorization"] not in ("Bearer hf_ann", "Bearer hf_bob"):
             return 401, {"X-Error-Code": "GatedRepo"}, b""
@@ -363,19 +365,19 @@ def bucket():
     downloads = []
 
     def storage(request):
-        if request.path.endswith("=expired"):
+        if request.target.endswith("=expired"):
             return 400, {}, b""
         headers = {"ETag": '"1"', "Accept-Ranges": "bytes", "Cache-Control": "private, max-age=0"}
-        headers["Expires"] = request.date_time_string()
+        headers["Expires"] = formatdate(usegmt=True)
         if request.headers["If-None-Match"] == headers["ETag"]:
             return 304, headers, b""
-        downloads.append(request.path)
+        downloads.append(request.target)
         return 200, headers, release
 
     files = serve_kit.server(storage)
 
     def sign(request):
-        if request.path == "/account":
+        if request.target == "/account":
             return 200, {"Cache-Control": "private"}, uuid.uuid4().bytes
         signature = request.headers["Authorization"].removeprefix("Bearer ")
         return 302, {"Location": f"http://{files}/bucket/app?X-Goog-Signature={signature}"}, b""
@@ -384,9 +386,9 @@ def bucket():
     replaced = {"releases.internal:8000": origin, "storage.googleapis.com": files}
     nodes = mesh_with_site("downloads", origin, replaced)
     for node in nodes:
-        assert node.get("/app", Authorization=f"Bearer {node.name}").content == release
-        kit.expect(node.get("/app", Authorization="Bearer expired"), 400)
-        assert node.get("/account").content != node.get("/account").content
+        assert get(node, "/app", Authorization=f"Bearer {node.name}").content == release
+        kit.expect(get(node, "/app", Authorization="Bearer expired"), 400)
+        assert get(node, "/account").content != get(node, "/account").content
     assert len(downloads) == 1, downloads
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import kit
 import requests
-from scripted_origin import Reply, ScriptedOrigin
+from harness.origin import Reply, ScriptedOrigin
 
 PORT = 28_002
 # With a keep-alive of a second, requests need not be far apart to find no connection.

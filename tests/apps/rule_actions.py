@@ -8,6 +8,7 @@ from pathlib import Path
 
 import kit
 import rules_kit
+from harness.client import request
 from rules_kit import fetched
 
 # Enough that neither fits into one command of the log.
@@ -76,11 +77,11 @@ csv_file = "moved.csv"
 
 
 def visit(*arguments):
-    mesh = rules_kit.Mesh(*arguments)
+    mesh = rules_kit.attach(*arguments)
     rows = (f"/archive/of/the/old/site/{at}.html,/articles/{at}/" for at in range(REDIRECTS))
     Path("moved.csv").write_text("from,to\n" + "\n".join(rows))
-    mesh.apply(SITE)
-    mesh.wait_for_all_nodes()
+    rules_kit.apply_site(mesh, SITE)
+    mesh.wait_until_current()
     assert mesh.get("/tried").status == 200
     for step in [redirects, rewrites, headers, blocks, limits, shows, backs_up]:
         step(mesh)
@@ -96,7 +97,7 @@ def redirects(mesh):
 
 
 def rewrites(mesh):
-    assert mesh.get("/p/7").seen["target"] == "/products/7.html"
+    assert mesh.get("/p/7").json()["target"] == "/products/7.html"
     assert mesh.get("/products/7.html").is_hit
     mesh.shoal("purge", "/p/7")
     assert mesh.get("/p/7").status == 200
@@ -106,9 +107,9 @@ def rewrites(mesh):
 def headers(mesh):
     beta = {"Cookie": "beta=1"}
     for edge in [0, 1]:
-        assert mesh.get("/variant", beta, edge).seen["headers"]["x-variant"] == "beta"
+        assert mesh.get("/variant", beta, edge).json()["headers"]["x-variant"] == "beta"
         forged = {"X-Forwarded-Shoal-Rules": "x-variant=YmV0YQ"}
-        assert "x-variant" not in mesh.get("/variant", forged, edge).seen["headers"]
+        assert "x-variant" not in mesh.get("/variant", forged, edge).json()["headers"]
         draft = mesh.get("/drafts/1", edge=edge).headers
         assert (draft["x-robots-tag"], draft["x-powered-by"]) == ("noindex", None)
         assert mesh.get("/page?preview=1", edge=edge).status == 200
@@ -139,7 +140,7 @@ def blocks(mesh):
         command = ["addresses", "import", "scanners", "scanners.txt", "--replace", "--json"]
         done = json.loads(mesh.shoal(*command))
         assert [done["added"], done["removed"]] == result
-        mesh.wait_for_all_nodes()
+        mesh.wait_until_current()
     assert (statuses(addresses[0]), statuses(addresses[-1])) == ([200, 200], [403, 403])
 
 
@@ -160,7 +161,7 @@ def shows(mesh):
     url = "http://shop.example/login"
     explained = mesh.shoal("explain", url, "-X", "POST", "--address", "203.0.113.7")
     assert re.search(r"^rule logins: .*203\.0\.113\.7", explained, re.MULTILINE)
-    metrics = "".join(rules_kit.request(admin, "/metrics").text for admin in mesh.admins)
+    metrics = "".join(request(admin, "/metrics").text for admin in mesh.admins)
     for name, rule, count in [("matches", "admin", 4), ("refusals", "admin", 4)]:
         counts = re.findall(rf'shoal_rule_{name}_total{{.*rule="{rule}".*}} (\d+)', metrics)
         assert sum(map(int, counts)) == count, counts
@@ -181,7 +182,7 @@ def backs_up(mesh):
     mesh.shoal("addresses", "remove", "scanners", "127.1.0.2")
     assert mesh.get("/tried", source="127.1.0.2").status == 200
     mesh.shoal("restore", "mesh.age", "--passphrase-file", "passphrase", "--overwrite")
-    mesh.wait_for_all_nodes()
+    mesh.wait_until_current()
     assert mesh.get("/tried", source="127.1.0.2").status == 403
 
 

@@ -2,7 +2,6 @@
 
 import base64
 import json
-import socket
 import subprocess
 import time
 from pathlib import Path
@@ -13,6 +12,7 @@ import kit
 import rules_kit
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from harness.ports import port_of
 from rules_kit import fetched
 
 OAUTH2_PROXY = Path(__file__).parents[2] / "target/auth-tools/bin/oauth2-proxy"
@@ -22,7 +22,7 @@ SECRET = "0123456789abcdef" * 4
 
 
 def visit(*arguments):
-    mesh = rules_kit.Mesh(*arguments)
+    mesh = rules_kit.attach(*arguments)
     for step in [passwords, tokens, single_sign_on]:
         step(mesh)
 
@@ -51,31 +51,31 @@ def passwords(mesh):
         name = "office"
         addresses = ["127.0.0.9"]
     """
-    mesh.apply(site)
+    rules_kit.apply_site(mesh, site)
     assert "unchanged" in mesh.shoal("apply", "-f", "site.toml")
     assert "$2y$" not in mesh.shoal("get", "distribution", "site")
     for user in [f"user-{scheme}" for scheme in SCHEMES] * 2:
         assert get("/staging/", user).status == 200, user
         assert get("/staging/", user, PASSWORD + "x").status == 401, user
-        seen = get("/mine/", user).seen["headers"]
+        seen = get("/mine/", user).json()["headers"]
         assert seen["x-user"] == user and not {"authorization", "x_user"} & set(seen), seen
     assert (len(fetched("/staging/")), len(fetched("/mine/"))) == (1, 10)
     refused = mesh.get("/x/..%2Fstaging/", edge=1)
     assert refused.status == 401 and refused.headers["www-authenticate"].startswith("Basic realm=")
     assert mesh.get("/staging/", source="127.0.0.9").status == 200
-    assert "x-user" not in get("/open", "nobody").seen["headers"]
+    assert "x-user" not in get("/open", "nobody").json()["headers"]
     guesses = [get("/staging/", "user-s", at, source="127.0.0.4").status for at in range(21)]
     assert guesses == [401] * 20 + [429]
 
     subprocess.run(["htpasswd", "-D", "staff.htpasswd", "user-B"], check=True)
-    mesh.apply(site)
+    rules_kit.apply_site(mesh, site)
     assert get("/staging/", "user-B").status == 401
 
 
 def tokens(mesh):
     first, second = (rsa.generate_private_key(65537, 2048) for _ in range(2))
     curve, edwards = ec.generate_private_key(ec.SECP256R1()), ed25519.Ed25519PrivateKey.generate()
-    jwks = f'jwks_url = "http://{mesh.origin}/jwks.json", issuer = "sso"'
+    jwks = f'jwks_url = "http://{mesh.site_origin}/jwks.json", issuer = "sso"'
     cases = [
         ("HS256", SECRET, SECRET[::-1], 'secret_file = "secret"'),
         ("RS256", first, second, 'key_file = "rsa.pem"'),
@@ -97,7 +97,7 @@ def tokens(mesh):
         when.path = "/{0}"
         jwt = {{ algorithm = "{0}", {1}, audience = "shop", claim_headers = {{ X-User = "sub" }} }}
     """
-    mesh.apply("".join(rule.format(name, source) for name, *_, source in cases))
+    rules_kit.apply_site(mesh, "".join(rule.format(name, source) for name, *_, source in cases))
 
     def get(name, key, algorithm, **changes):
         claims = {"sub": "ann", "iss": "sso", "aud": "shop", "exp": time.time() + 600} | changes
@@ -106,7 +106,7 @@ def tokens(mesh):
 
     for name, key, other, _ in cases:
         for user in ["ann", "bob"]:
-            assert get(name, key, name, sub=user).seen["headers"]["x-user"] == user
+            assert get(name, key, name, sub=user).json()["headers"]["x-user"] == user
         refused = [
             mesh.get(f"/{name}"),
             get(name, other, name),
@@ -121,9 +121,9 @@ def tokens(mesh):
 def single_sign_on(mesh):
     htpasswd("sso.htpasswd", "B", "ann")
     # Its users come from a file, so the provider is never asked.
-    nowhere = f"http://{mesh.origin}/provider"
+    nowhere = f"http://{mesh.site_origin}/provider"
     flags = {
-        "http-address": mesh.unused,
+        "http-address": rules_kit.unused(),
         "htpasswd-file": "sso.htpasswd",
         "cookie-secret": SECRET[:32],
         "cookie-secure": "false",
@@ -135,19 +135,13 @@ def single_sign_on(mesh):
         "whitelist-domain": mesh.edges[0],
     } | {f"{name}-url": nowhere for name in ["login", "redeem", "profile", "validate"]}
     proxy = subprocess.Popen([OAUTH2_PROXY, *(f"--{name}={it}" for name, it in flags.items())])
-    host, port = mesh.unused.split(":")
-
-    def listens():
-        with socket.socket() as probe:
-            return probe.connect_ex((host, int(port))) == 0
-
-    kit.until("oauth2-proxy listens", listens)
+    kit.until("oauth2-proxy listens", lambda: kit.is_listening(port_of(rules_kit.unused())))
     Path("site.toml").write_text(f"""
         [[distribution]]
         name = "site"
         origins = [
-          {{ id = "origin", domain_name = "{mesh.origin}" }},
-          {{ id = "sso", domain_name = "{mesh.unused}" }},
+          {{ id = "origin", domain_name = "{mesh.site_origin}" }},
+          {{ id = "sso", domain_name = "{rules_kit.unused()}" }},
         ]
         [[distribution.cache_behaviors]]
         path_pattern = "/oauth2/*"
@@ -156,7 +150,7 @@ def single_sign_on(mesh):
         [[distribution.rules]]
         when = {{ not = {{ path = "/oauth2/*" }} }}
         [distribution.rules.forward_auth]
-        url = "http://{mesh.unused}/oauth2/auth"
+        url = "http://{rules_kit.unused()}/oauth2/auth"
         sign_in_url = "/oauth2/sign_in"
         copy_headers = ["X-Auth-Request-User"]
     """)
@@ -168,7 +162,7 @@ def single_sign_on(mesh):
     signed = mesh.get(sign_in, kind, method="POST", body=form)
     assert signed.headers["location"] == f"http://{mesh.edges[0]}/wiki?a=1&b=2", signed
     session = {"Cookie": signed.headers["set-cookie"].split(";")[0], "X-Auth-Request-User": "root"}
-    assert mesh.get("/wiki", session, edge=1).seen["headers"]["x-auth-request-user"] == "ann"
+    assert mesh.get("/wiki", session, edge=1).json()["headers"]["x-auth-request-user"] == "ann"
     proxy.kill()
     proxy.wait()
     assert mesh.get("/wiki", session, edge=1).status == 503

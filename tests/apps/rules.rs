@@ -61,7 +61,7 @@ pub(super) fn works_with<T>(
         let mut server = Script::start(name, "serve", &[origin.port().to_string()], directory)?;
         server.listens_on(origin).await?;
         let (proxy, other) = route::with_site(origin, "", directory).await?;
-        let addresses = [origin, proxy.address, other, route::free_address()?];
+        let addresses = [origin, proxy.address, other];
         let addresses = addresses.into_iter().chain(proxy.admins()).map(|it| it.to_string());
         let words = arguments.iter().copied().chain([env!("CARGO_BIN_EXE_shoal")]);
         let given: Vec<_> = words.map(String::from).chain(addresses).collect();

@@ -1,13 +1,13 @@
 """An origin that says what it was asked, and a mesh as an operator and its viewers use it."""
 
-import http.client
 import json
-import subprocess
-from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 import kit
-from scripted_origin import Reply, ScriptedOrigin
+from harness.mesh import Mesh
+from harness.origin import Reply, ScriptedOrigin
+from harness.ports import free_address
 
 LOG = Path("requests.log")
 
@@ -41,68 +41,30 @@ def fetched(start):
     return [request for request in requests if request["target"].startswith(start)]
 
 
-@dataclass
-class Response:
-    status: int
-    headers: http.client.HTTPMessage
-    text: str
-
-    @property
-    def seen(self):
-        """The request that the origin answered with this."""
-        assert self.status == 200, f"{self.status} {self.headers} {self.text}"
-        return json.loads(self.text)
-
-    @property
-    def is_hit(self):
-        return self.headers["x-cache"] == "Hit from shoal"
+def attach(program, origin, edge, other_edge, *admins):
+    """The mesh that the arguments of `visit` describe: the program, and addresses on loopback."""
+    mesh = create_mesh(program, origin)
+    for admin in admins:
+        mesh.attach(admin, admin=admin)
+    for http in [edge, other_edge]:
+        mesh.attach(http, http=http)
+    return mesh
 
 
-def request(server, target, headers=None, method="GET", source="127.0.0.1", body=None):
-    """Sends `target` as it is spelled."""
-    connection = http.client.HTTPConnection(server, timeout=kit.TIMEOUT, source_address=(source, 0))
-    try:
-        connection.request(method, target, body, headers or {})
-        response = connection.getresponse()
-        return Response(response.status, response.headers, response.read().decode())
-    finally:
-        connection.close()
+def create_mesh(program, origin):
+    timeout = 3 * kit.TIMEOUT
+    return Mesh(
+        program, Path.cwd(), site_origin=origin, command_timeout=timeout, prints_commands=True
+    )
 
 
-class Mesh:
-    """Made from the arguments of `visit`: the program, and addresses on loopback."""
+@cache
+def unused():
+    """An address at which nothing listens, unless the script starts a server there."""
+    return free_address()
 
-    def __init__(self, program, origin, edge, other_edge, unused, *admins):
-        self.program, self.origin, self.unused, self.admins = program, origin, unused, admins
-        self.edges = [edge, other_edge]
 
-    def shoal(self, *arguments, succeeds=True):
-        command = [self.program, "--admin", f"http://{self.admins[0]}", *arguments]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=3 * kit.TIMEOUT)
-        output = done.stdout + ("" if succeeds else done.stderr)
-        print("$ shoal", *arguments, "\n" + (done.stdout + done.stderr)[:1500])
-        assert (done.returncode == 0) == succeeds
-        return output
-
-    def apply(self, keys):
-        site = f"[[distribution]]\nname = 'site'\norigin = 'http://{self.origin}'\n"
-        Path("site.toml").write_text(site + keys)
-        self.shoal("apply", "-f", "site.toml")
-
-    def wait_for_all_nodes(self):
-        """For large changes: a node that is busy with one can seem dead, and is not waited for."""
-
-        def status(admin):
-            return json.loads(request(admin, "/v1/status").text)
-
-        def is_current(seen):
-            are_alive = all(node["alive"] for node in seen["nodes"])
-            return are_alive and seen["log"]["applied_index"] >= index
-
-        index = max(status(admin)["log"]["applied_index"] for admin in self.admins)
-        kit.until("all nodes are current", lambda: all(map(is_current, map(status, self.admins))))
-
-    def get(self, target, headers=None, edge=0, **options):
-        """The host is that of the first edge, since its port is in the cache key."""
-        headers = {"Host": self.edges[0]} | (headers or {})
-        return request(self.edges[edge], target, headers, **options)
+def apply_site(mesh, keys):
+    site = f"[[distribution]]\nname = 'site'\norigin = 'http://{mesh.site_origin}'\n"
+    Path("site.toml").write_text(site + keys)
+    mesh.shoal("apply", "-f", "site.toml")

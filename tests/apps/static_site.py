@@ -13,7 +13,7 @@ from pathlib import Path
 import kit
 from cloudfront_kit import TARGET, run
 from cloudfront_tofu import environment_for_tofu
-from rules_kit import request
+from harness.client import request
 
 S3 = "s3.eu-west-1.amazonaws.com"
 DOMAIN = "www.shop.example"
@@ -49,7 +49,7 @@ def start_shoal(program, environment):
     shoal = [program, "--admin-token-file", "token"]
     subprocess.Popen([*shoal, "serve", "--origin", "1"], env=environment)
     kit.until("the edge listens", lambda: kit.is_listening(8080))
-    kit.until("the site", lambda: request(EDGE, "/", {}).status == 502)
+    kit.until("the site", lambda: request(EDGE, "/").status == 502)
     run([*shoal, "delete", "site", "site"])
     lines = [f"{name.lower()} = {value}\n" for name, value in KEY.items()]
     Path("credentials").write_text("[default]\n" + "".join(lines))
@@ -75,14 +75,14 @@ def visit(program):
     tofu("init")
     tofu("apply", "-auto-approve")
     for result in ("Miss", "Hit"):
-        page = request(EDGE, "/", {"Host": DOMAIN})
+        page = request(EDGE, "/", headers={"Host": DOMAIN})
         assert (page.status, page.text) == (200, "<h1>Shop</h1>"), page
         assert page.headers["x-cache"] == f"{result} from cloudfront", page.headers
         assert page.headers["x-frame-options"] == "SAMEORIGIN", page.headers
     # A plan that is not empty ends with 2.
     tofu("plan", "-detailed-exitcode")
     tofu("destroy", "-auto-approve")
-    assert request(EDGE, "/", {"Host": DOMAIN}).status == 421
+    assert request(EDGE, "/", headers={"Host": DOMAIN}).status == 421
 
 
 kit.main(None, visit)

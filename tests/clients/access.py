@@ -19,7 +19,7 @@ from aws_encryption_sdk.key_providers.raw import RawMasterKeyProvider
 from botocore.signers import CloudFrontSigner
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding
-from scripted_origin import Reply, ScriptedOrigin
+from harness.origin import Reply, ScriptedOrigin
 
 door, origin, directory = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
 site = f"http://127.0.0.1:{door}"

@@ -4,11 +4,12 @@ the port of the collector, and that where `GET /` returns all spans that have ar
 import gzip
 import json
 import os
-import socket
 import subprocess
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import rotel
+from harness.ports import free_port, is_listening
+from harness.waiting import until
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
 arrived = []
@@ -46,11 +47,6 @@ class Store(BaseHTTPRequestHandler):
         self.answer(200, b"")
 
 
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
-
-
 store = ThreadingHTTPServer(("127.0.0.1", 0), Store)
 port = free_port()
 program = os.path.join(os.path.dirname(rotel.__file__), "rotel-agent")
@@ -66,9 +62,6 @@ flags = [f"--{name}={value}" for name, value in options.items()]
 # It ends with this program, whose end closes the pipe.
 guard = '"$0" "$@" > /dev/null 2>&1 & cat > /dev/null; kill $!'
 subprocess.Popen(["sh", "-c", guard, program, "start", *flags], stdin=subprocess.PIPE)
-while True:
-    with socket.socket() as attempt:
-        if attempt.connect_ex(("127.0.0.1", port)) == 0:
-            break
+until("the collector listens", lambda: is_listening(port))
 print(port, store.server_port, flush=True)
 store.serve_forever()

@@ -8,7 +8,13 @@ use crate::cluster::stage::{HOST, Stage, eventually, name};
 use local::Spec;
 use local::client::{self, Call};
 
-const COLLECTOR: &str = include_str!("traces.py");
+/// A script that is given as text has no directory in which it would find `harness`.
+const COLLECTOR: &str = concat!(
+    "import sys; sys.path.append(r'",
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../tests')\n",
+    include_str!("traces.py")
+);
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 
 #[test]

@@ -1,1 +1,0 @@
-../scripted_origin.py
