@@ -8,11 +8,12 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import urllib.request
 from pathlib import Path
 
-from scripted_origin import Reply, ScriptedOrigin
+from harness.origin import Reply, ScriptedOrigin
+from harness.processes import execute
+from harness.waiting import until
 
 TIMEOUT_SECONDS = 180
 PROGRAM = Path(sys.argv[1]).resolve()
@@ -84,9 +85,7 @@ def publish(records):
 
 
 def run(*command, stdin=None):
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
-    return done.stdout
+    return execute(command, input=stdin).stdout
 
 
 def shoal(*arguments, stdin=None):
@@ -95,16 +94,10 @@ def shoal(*arguments, stdin=None):
 
 def wait(what, condition):
     """Returns the first true result of `condition`."""
-    start = time.monotonic()
-    while True:
-        try:
-            if result := condition():
-                print(f"{time.monotonic() - start:5.1f} s: {what}", flush=True)
-                return result
-        except (OSError, KeyError, AssertionError) as error:
-            result = repr(error)
-        assert time.monotonic() - start < TIMEOUT_SECONDS, f"timeout: {what}: {result}"
-        time.sleep(0.25)
+    errors = (OSError, KeyError, AssertionError)
+    return until(
+        what, condition, TIMEOUT_SECONDS, ignoring=errors, pause_seconds=0.25, prints_time=True
+    )
 
 
 def is_one_mesh(containers, token=None):

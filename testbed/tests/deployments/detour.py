@@ -10,7 +10,7 @@ from machines import on, run, run_all, start
 from replacement import INTERNET, Machine, Viewers, add_bridge, settle, until
 
 ORIGIN = """
-from scripted_origin import Reply, ScriptedOrigin
+from harness.origin import Reply, ScriptedOrigin
 ScriptedOrigin(lambda request: Reply(body=request.path.encode()), 3000).serve_forever()
 """
 # From this time after the break on, no request may fail.

@@ -1,9 +1,10 @@
 """Machines as network namespaces, for a script with the arguments PROGRAM DIRECTORY."""
 
 import os
-import subprocess
 import sys
 from pathlib import Path
+
+from harness.processes import execute, spawn
 
 PROGRAM = Path(sys.argv[1]).resolve()
 HOME = Path(sys.argv[2])
@@ -11,9 +12,7 @@ SHOAL = HOME / "shoal"
 
 
 def run(*command, **options):
-    done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
-    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
-    return done.stdout
+    return execute(command, **options).stdout
 
 
 def on(machine, *command):
@@ -22,10 +21,7 @@ def on(machine, *command):
 
 def start(name, command):
     """The process ends with this PID namespace. Returns its log."""
-    log = HOME / f"{name}.log"
-    with log.open("w") as output:
-        subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-    return log
+    return spawn(command, HOME / f"{name}.log").log
 
 
 def add_machine(name):

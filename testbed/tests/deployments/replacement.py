@@ -14,19 +14,17 @@ import time
 from collections import Counter
 from pathlib import Path
 
+from harness import client, waiting
+from harness.origin import Reply, ScriptedOrigin
+from harness.processes import spawn
 from machines import HOME, SHOAL, add_machine, on, run, run_all
-from scripted_origin import Reply, ScriptedOrigin
 
 INTERNET = "198.51.100"
 TIMEOUT_SECONDS = 90
 
 
 def until(what, condition):
-    began = time.monotonic()
-    while not condition():
-        assert time.monotonic() - began < TIMEOUT_SECONDS, f"timeout: {what}"
-        time.sleep(0.25)
-    print(f"{time.monotonic() - began:5.1f} s: {what}", flush=True)
+    waiting.until(what, condition, TIMEOUT_SECONDS, pause_seconds=0.25, prints_time=True)
 
 
 def shell(machine, script):
@@ -86,11 +84,8 @@ class Machine:
         return run(*self.command(*words))
 
     def start(self, *flags):
-        with self.log_file().open("a") as log:
-            command = self.command("serve", "--http", "80", "--memory-mib", "64", *flags)
-            self.process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log
-            )
+        command = self.command("serve", "--http", "80", "--memory-mib", "64", *flags)
+        self.process = spawn(command, self.log_file()).child
 
     def join(self, member):
         self.start("--join", re.search(r"--join (\S+)", member.shoal("invite"))[1])
@@ -144,14 +139,12 @@ class Viewers:
                 return
 
     def send(self, address, method, path):
-        connection = http.client.HTTPConnection(address, timeout=30)
+        body = "order" if method == "POST" else None
         try:
-            connection.request(method, path, body="order" if method == "POST" else None)
-            response = connection.getresponse()
-            result = response.status, response.read().decode()
+            response = client.request(address, path, method, body, timeout=30)
+            result = response.status, response.text
         except (OSError, http.client.HTTPException) as error:
             result = error
-        connection.close()
         if result != (200, path):
             self.failures.append(f"{method} {path} at {address}: {result!r}")
 

@@ -6,9 +6,9 @@ import itertools
 import threading
 import time
 
+from harness.origin import Reply
 from mesh import EDGES, REHEARSAL_FAILED, ROLLED_BACK, SECRET, Request, wait
 from origin import Origin
-from scripted_origin import Reply
 
 PUBLIC_KEY = """\
 -----BEGIN PUBLIC KEY-----
@@ -167,9 +167,9 @@ def undone_for_impatient_viewers(site, script):
                 connection.getresponse().read()
 
     def hangs(address):
-        return address == site.mesh.edges[site.edges[0]]
+        return address == site.mesh.edges[0]
 
-    viewers = [threading.Thread(target=visit, args=[it]) for it in site.mesh.edges.values()]
+    viewers = [threading.Thread(target=visit, args=[it]) for it in site.mesh.edges]
     try:
         for viewer in viewers:
             viewer.start()

@@ -12,7 +12,7 @@ from pathlib import Path
 import changes
 import figures
 import operations
-from mesh import Mesh, Site
+from mesh import Site, start_mesh
 
 CHECKS = figures.CHECKS | changes.CHECKS | operations.CHECKS
 # These run before the others: one has a deadline, and busy edges throttle functions.
@@ -34,7 +34,7 @@ def main():
     began = time.monotonic()
     with (
         tempfile.TemporaryDirectory(prefix="shoal-rollouts-") as home,
-        Mesh(arguments.testbed, arguments.shoal, Path(home)) as mesh,
+        start_mesh(arguments.testbed, arguments.shoal, Path(home)) as mesh,
     ):
         print(f"{len(mesh.edges)} edges are ready after {time.monotonic() - began:.0f} s")
         waves = [[name for name in names if WAVES.get(name) == it] for it in (0, 1, None)]

@@ -4,7 +4,6 @@ import contextlib
 import http.client
 import itertools
 import json
-import os
 import signal
 import subprocess
 import threading
@@ -12,6 +11,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
+from harness.mesh import Mesh
+from harness.processes import execute
+from harness.waiting import until
 from origin import Origin
 
 EDGES = 9
@@ -42,44 +44,34 @@ class Response:
         return self.headers.get("X-Cache", "").startswith("Hit")
 
 
-class Mesh:
+@contextlib.contextmanager
+def start_mesh(testbed, shoal, home):
     """Nine edges, and one node that is their regional and shield."""
-
-    def __init__(self, testbed, shoal, home):
-        self.testbed = [testbed.resolve(), "--state", home / "state", "--json"]
-        self.program = ["--program", shoal.resolve()] if shoal else []
-        self.home = home
-
-    def __enter__(self):
-        tiers = {"mid": ["regional", "shield"]} | {f"edge-{n + 1}": ["edge"] for n in range(EDGES)}
-        topology = {
-            "name": "nine-edges",
-            "mesh": {"memory_mib": 32},
-            "regions": {"eu": {}},
-            "within": {"delay_ms": 0.5},
-            "node": [{"name": name, "region": "eu", "tiers": it} for name, it in tiers.items()],
-            "origin": [{"name": "origin", "region": "eu"}],
-        }
-        file = self.home / "topology.toml"
-        file.write_text(toml(topology))
-        try:
-            up = execute([*self.testbed, "up", "--topology", file, *self.program], timeout=None)
-            mid, *edges = json.loads(up.stdout)["nodes"]
-        except BaseException:
-            self.__exit__()
-            raise
-        self.edges = {edge["name"]: edge["http"] for edge in edges}
-        self.shoal = self.home / "state/bin/shoal"
-        self.environment = os.environ | {
-            "SHOAL_ADMIN": f"http://{mid['admin']}",
-            "SHOAL_ADMIN_TOKEN_FILE": str(self.home / "state/admin.token"),
-        }
-        return self
-
-    def __exit__(self, *_):
-        down = subprocess.run([*self.testbed, "down"], capture_output=True, text=True, check=False)
-        if "panicked at " in down.stderr:
-            raise RuntimeError(down.stderr)
+    testbed = [testbed.resolve(), "--state", home / "state", "--json"]
+    program = ["--program", shoal.resolve()] if shoal else []
+    tiers = {"mid": ["regional", "shield"]} | {f"edge-{n + 1}": ["edge"] for n in range(EDGES)}
+    topology = {
+        "name": "nine-edges",
+        "mesh": {"memory_mib": 32},
+        "regions": {"eu": {}},
+        "within": {"delay_ms": 0.5},
+        "node": [{"name": name, "region": "eu", "tiers": it} for name, it in tiers.items()],
+        "origin": [{"name": "origin", "region": "eu"}],
+    }
+    file = home / "topology.toml"
+    file.write_text(toml(topology))
+    try:
+        up = execute([*testbed, "up", "--topology", file, *program])
+        mid, *edges = json.loads(up.stdout)["nodes"]
+        mesh = Mesh(home / "state/bin/shoal", home, command_timeout=TIMEOUT_SECONDS)
+        mesh.environment["SHOAL_ADMIN"] = f"http://{mid['admin']}"
+        mesh.environment["SHOAL_ADMIN_TOKEN_FILE"] = str(home / "state/admin.token")
+        for edge in edges:
+            mesh.attach(edge["name"], http=edge["http"])
+        yield mesh
+    finally:
+        down = execute([*testbed, "down"], code=None)
+        assert "panicked at " not in down.stderr, down.stderr
 
 
 class Site(contextlib.ExitStack):
@@ -88,14 +80,14 @@ class Site(contextlib.ExitStack):
     def __init__(self, mesh, name):
         super().__init__()
         self.mesh, self.name, self.host = mesh, name, f"{name}.test"
-        self.edges = list(mesh.edges)
+        self.edges = [node.name for node in mesh.nodes]
         self.origin = self.enter_context(Origin("main"))
         self.viewer = self.enter_context(Viewer(mesh, self.host))
         # Other tables of its site file, such as keys.
         self.definitions = {}
 
     def shoal(self, *arguments, code=0):
-        return execute([self.mesh.shoal, *arguments], code, env=self.mesh.environment)
+        return self.mesh.run(*arguments, code=code)
 
     def json(self, *arguments, code=0):
         return json.loads(self.shoal(*arguments, "--json", code=code).stdout)
@@ -109,13 +101,13 @@ class Site(contextlib.ExitStack):
             "origins": [self.origin.settings | (origin or {})],
             "default_cache_behavior": default or {},
         }
-        file = self.mesh.home / f"{self.name}.toml"
+        file = self.mesh.directory / f"{self.name}.toml"
         file.write_text(toml(self.definitions | {"distribution": [distribution | keys]}))
         return ["apply", "--file", file]
 
     def function(self, body):
         """Writes the development stage of the site's function; returns the command to publish."""
-        file = self.mesh.home / f"{self.name}.js"
+        file = self.mesh.directory / f"{self.name}.js"
         file.write_text(f"function handler(event) {{ const request = event.request; {body} }}")
         self.shoal("function", "put", file)
         return ["function", "publish", self.name]
@@ -162,7 +154,7 @@ class Site(contextlib.ExitStack):
     def rehearse(self, change, requests, code):
         """Rehearses a change on exactly these requests. Returns the report, and the responses."""
         flags = ["--rehearse", "3s", "--min-requests", str(len(requests)), "--json"]
-        command = [self.mesh.shoal, *change, *flags]
+        command = [self.mesh.program, *change, *flags]
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
         with subprocess.Popen(command, env=self.mesh.environment, **pipes) as process:
             note = process.stderr.readline()
@@ -199,8 +191,7 @@ class Viewer(contextlib.AbstractContextManager):
         self.host = host
         options = {"timeout": TIMEOUT_SECONDS, "source_address": (source, 0)}
         self.connections = {
-            edge: http.client.HTTPConnection(address, **options)
-            for edge, address in mesh.edges.items()
+            node.name: http.client.HTTPConnection(node.http, **options) for node in mesh.nodes
         }
 
     def __exit__(self, *_):
@@ -214,22 +205,8 @@ class Viewer(contextlib.AbstractContextManager):
         return Response(request, response.status, response.headers, response.read().decode())
 
 
-def wait(what, condition, pause_seconds=0.1):
-    """Returns the first true value of `condition()`."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not (value := condition()):
-        assert time.monotonic() < deadline, f"not within {TIMEOUT_SECONDS} s: {what}"
-        time.sleep(pause_seconds)
-    return value
-
-
-def execute(command, code=0, env=None, timeout=TIMEOUT_SECONDS):
-    done = subprocess.run(
-        command, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=env, timeout=timeout
-    )
-    words = " ".join(map(str, command[1:]))
-    assert done.returncode == code, f"{words}: exit {done.returncode}\n{done.stdout}{done.stderr}"
-    return done
+def wait(what, condition):
+    return until(what, condition, TIMEOUT_SECONDS, pause_seconds=0.1)
 
 
 def toml(table):

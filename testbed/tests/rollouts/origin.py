@@ -2,7 +2,7 @@
 
 import time
 
-from scripted_origin import Reply, ScriptedOrigin
+from harness.origin import Reply, ScriptedOrigin
 
 # By the first segment of the path. Other paths get 404.
 CACHE_CONTROL = {

@@ -1,1 +1,0 @@
-../../../tests/scripted_origin.py
