@@ -4,7 +4,8 @@ from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
-from processes import program, run
+from harness.bench import run
+from harness.processes import program
 
 # Frames of a chain: enough to get from the allocator or a header map up to Shoal's own code.
 CALLERS = 28

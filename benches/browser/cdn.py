@@ -10,18 +10,21 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import viewers
-from processes import program, run
+from harness.bench import run
+from harness.processes import program
 from rows import HOST, KIB, MIX_KIB, SESSION, UNIQUE, Row, Site, image
 from samples import Sample, take
 from scenarios import Scenario, Workload
-from servers import NGINX, Node, Server, Setup
+from servers import NGINX, NodeSettings, Server, Setup
 from upstream import Origin
 from viewers import Round
 
 CONNECTIONS = 16
 SEGMENT_KIB = 2 * KIB
-ONE_NODE = Setup(Site("cdn"), (Node(memory_mib=256, disk_gib=4),))
-TIERS = Setup(Site("cdn"), tuple(Node(tier, 256, 4) for tier in ["shield", "regional", "edge"]))
+ONE_NODE = Setup(Site("cdn"), (NodeSettings(memory_mib=256, disk_gib=4),))
+TIERS = Setup(
+    Site("cdn"), tuple(NodeSettings(tier, 256, 4) for tier in ["shield", "regional", "edge"])
+)
 
 MANY = [image(4, at) for at in range(10_000)]
 # 800 MiB.

@@ -11,7 +11,9 @@ from pathlib import Path
 from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
-from processes import accepts, free_port, program, run, running
+from harness.bench import run
+from harness.ports import free_port, is_listening
+from harness.processes import program, running
 from rows import HOST
 
 FLAGS = [
@@ -65,7 +67,7 @@ def start(home: Path) -> Iterator[Driver]:
     # A real browser does not take the CPUs from the link and the server.
     command = ["nice", program("chromedriver"), f"--port={driver.port}"]
     with running(command, home / "driver") as process:
-        process.wait_until(lambda: accepts(driver.port))
+        process.wait_until(lambda: is_listening(driver.port))
         yield driver
 
 

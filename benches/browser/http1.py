@@ -1,15 +1,14 @@
 """HTTP/1.1 clients for what wrk cannot do: an exact number of requests, from many addresses."""
 
-import http.client
 import re
 import selectors
 import socket
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, closing
-from dataclasses import dataclass
+from contextlib import ExitStack
 
-from processes import TIMEOUT_SECONDS
+from harness import client
+from harness.processes import SERVER_TIMEOUT_SECONDS
 from rows import HOST
 
 # Viewers come from so many addresses, since Shoal limits what one may have in progress.
@@ -18,27 +17,19 @@ HEAD_BYTES_MAX = 4096
 DISCARDED = bytearray(1024 * 1024)
 
 
-@dataclass(frozen=True)
-class Response:
-    status: int
-    headers: http.client.HTTPMessage
-    body: bytes
-
-
 def request(
     port: int,
     path: str,
     headers: Mapping[str, str] | None = None,
     body: str | None = None,
     source: str = "127.0.0.1",
-) -> Response:
+) -> client.Response:
     """One GET, or POST, on a connection of its own."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, TIMEOUT_SECONDS, (source, 0))
-    with closing(connection):
-        method = "GET" if body is None else "POST"
-        connection.request(method, path, body, {"Host": HOST, **(headers or {})})
-        response = connection.getresponse()
-        return Response(response.status, response.headers, response.read())
+    method = "GET" if body is None else "POST"
+    headers = {"Host": HOST, **(headers or {})}
+    address = f"127.0.0.1:{port}"
+    timeout = SERVER_TIMEOUT_SECONDS
+    return client.request(address, path, method, body, headers, source=source, timeout=timeout)
 
 
 def fetch(
@@ -66,8 +57,8 @@ def fetch(
             if next(viewer, False):
                 selector.register(stream, selectors.EVENT_READ, viewer)
         while selector.get_map():
-            if not (events := selector.select(TIMEOUT_SECONDS)):
-                raise SystemExit(f"no response for {paths[0]} within {TIMEOUT_SECONDS} s")
+            if not (events := selector.select(SERVER_TIMEOUT_SECONDS)):
+                raise SystemExit(f"no response for {paths[0]} within {SERVER_TIMEOUT_SECONDS} s")
             for key, _ in events:
                 if not next(key.data, False):
                     selector.unregister(key.fileobj)

@@ -13,7 +13,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from processes import program, run
+from harness.bench import run
+from harness.processes import program
 
 ETHERNET_MTU = 1_500
 # Servers listen on NEAR. What is sent to FAR reaches them over the slow link.

@@ -9,7 +9,9 @@ import subprocess
 from pathlib import Path
 
 from arguments import ROOT
-from processes import Process, accepts, configure, free_port, program, run
+from harness.bench import configure, run
+from harness.ports import free_port, is_listening
+from harness.processes import Process, program
 from rows import HOST
 
 URGENT = "urgent"
@@ -44,7 +46,7 @@ def wordpress(directory: Path) -> None:
             [*map(str, command), "serve", str(port)], cwd=home, stderr=log, start_new_session=True
         )
     try:
-        Process(server, home / "log").wait_until(lambda: accepts(port))
+        Process(server, home / "log").wait_until(lambda: is_listening(port))
         script = configure("gallery.php", home, host=HOST, photos=PHOTOS)
         php = [program("php"), "-d", "log_errors=0", script]
         run([*php, "install"])

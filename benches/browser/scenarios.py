@@ -14,7 +14,7 @@ import http1
 import viewers
 from rows import KIB, UNIQUE, Site, image
 from samples import Sample, take
-from servers import CADDY, NGINX, NGINX_COPYING, VARNISH, Node, Server, Setup
+from servers import CADDY, NGINX, NGINX_COPYING, VARNISH, NodeSettings, Server, Setup
 from upstream import ESI_PAGE_BYTES, Origin
 from viewers import Round
 
@@ -24,8 +24,8 @@ RELAYED_OBJECTS = 16
 # Four times as much as the memory of `WITH_DISK` holds, in an order that is not that of writing.
 ON_DISK = [image(64, at * 7_921 % 4_000) for at in range(4_000)]
 
-WITH_DISK = (Node(memory_mib=64, disk_gib=2),)
-TIERS = (Node("shield"), Node("regional"), Node("edge"))
+WITH_DISK = (NodeSettings(memory_mib=64, disk_gib=2),)
+TIERS = (NodeSettings("shield"), NodeSettings("regional"), NodeSettings("edge"))
 
 
 @dataclass(frozen=True)
@@ -179,7 +179,14 @@ SCENARIOS = [
         Workload(
             relay,
             # The regional must still have what the other edge has requested.
-            Setup(nodes=(Node("shield"), Node("regional", 4096), Node("edge"), Node("edge"))),
+            Setup(
+                nodes=(
+                    NodeSettings("shield"),
+                    NodeSettings("regional", 4096),
+                    NodeSettings("edge"),
+                    NodeSettings("edge"),
+                )
+            ),
             warm_up_rounds=3,
         ),
         lambda sample, _: sample.cpu_micros * 1e3 / (RELAYED_KIB * KIB),

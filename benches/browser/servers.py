@@ -13,7 +13,10 @@ from functools import partial
 from pathlib import Path
 
 import http1
-from processes import CONFIGS, accepts, configure, free_port, program, run, running
+from harness.bench import CONFIGS, configure, create_mesh
+from harness.mesh import Node
+from harness.ports import free_port, is_listening
+from harness.processes import program, running
 from rows import LISTED_ADDRESS, Site, image
 from upstream import Origin
 
@@ -34,7 +37,7 @@ class Cache:
 
 
 @dataclass(frozen=True)
-class Node:
+class NodeSettings:
     tiers: str = "edge,regional,shield"
     memory_mib: int = 512
     disk_gib: int = 0
@@ -44,7 +47,7 @@ class Node:
 class Setup:
     site: Site = Site()
     # The first one forms the mesh or asks the origin, and viewers ask the last one.
-    nodes: tuple[Node, ...] = (Node(),)
+    nodes: tuple[NodeSettings, ...] = (NodeSettings(),)
     # Added to the command of each node.
     flags: tuple[str, ...] = ()
     workers: int = 2
@@ -151,7 +154,7 @@ def peer(name: str, setup: Setup, origin: Origin, scheme: str, home: Path) -> It
         file = config("nginx.conf", sendfile=sendfile, master=master, scheme=scheme)
         command = [program("nginx"), "-e", "stderr", "-c", file]
     with running([*setup.wrapper, *command], home) as process:
-        process.wait_until(lambda: accepts(ports.https if name == CADDY else ports.http))
+        process.wait_until(lambda: is_listening(ports.https if name == CADDY else ports.http))
         yield Server(name, [process.child.pid], [ports])
 
 
@@ -160,30 +163,33 @@ def shoal(name: str, build: str, setup: Setup, origin: Origin, home: Path) -> It
     (home / "secret").touch(0o600)
     (home / "secret").write_text(secrets.token_hex(32))
     nodes = [free_ports() for _ in setup.nodes]
-    pids = []
-    with ExitStack() as stack:
-        for at, (node, ports) in enumerate(zip(setup.nodes, nodes, strict=True)):
-            directory = home / f"node-{at}"
-            directory.mkdir()
-            disk = f"disk = [{{ size_gib = {node.disk_gib} }}]" if node.disk_gib else ""
-            file = configure_server("node.toml", setup, ports, origin, directory, disk=disk)
-            command = ["env", f"TOKIO_WORKER_THREADS={setup.workers}", *setup.wrapper, build]
-            command += ["node", f"--config={file}", f"--name=node-{at}", f"--tiers={node.tiers}"]
-            command += [f"--memory-mib={node.memory_mib}", f"--join-secret-file={home / 'secret'}"]
-            command.append(f"--seed=127.0.0.1:{nodes[0].mesh}" if at else "--bootstrap")
-            process = stack.enter_context(running([*command, *setup.flags], directory))
-            process.wait_until(partial(is_ready, ports))
-            pids.append(process.child.pid)
-        admin = f"--admin=http://127.0.0.1:{nodes[0].admin}"
+    with create_mesh(build, home, origin.port) as mesh:
+        for at, (settings, ports) in enumerate(zip(setup.nodes, nodes, strict=True)):
+            node = Node(mesh, f"node-{at}", admin=f"127.0.0.1:{ports.admin}")
+            mesh.nodes.append(node)
+            node.data.mkdir()
+            disk = f"disk = [{{ size_gib = {settings.disk_gib} }}]" if settings.disk_gib else ""
+            file = configure_server("node.toml", setup, ports, origin, node.data, disk=disk)
+            node.wrapper = ["env", f"TOKIO_WORKER_THREADS={setup.workers}", *setup.wrapper]
+            node.flags = [
+                f"--config={file}",
+                f"--name={node.name}",
+                f"--tiers={settings.tiers}",
+                f"--memory-mib={settings.memory_mib}",
+                f"--join-secret-file={home / 'secret'}",
+                f"--seed=127.0.0.1:{nodes[0].mesh}" if at else "--bootstrap",
+                *setup.flags,
+            ]
+            node.start().ready()
         write_lists(setup.site, home)
         file = configure_server("site.toml", setup, nodes[0], origin, home)
-        run([build, "apply", "-f", file, admin])
+        mesh.shoal("apply", "-f", file)
         if setup.site.addresses:
-            run([build, "addresses", "import", "scanners", str(home / "scanners.txt"), admin])
+            mesh.shoal("addresses", "import", "scanners", home / "scanners.txt")
         # Until all nodes know each other to be alive.
         time.sleep(0.5 * (len(nodes) - 1))
-        process.wait_until(partial(serves_hits, nodes[-1]))
-        yield Server(name, pids, nodes)
+        node.wait_until("the site has hits", partial(serves_hits, nodes[-1]))
+        yield Server(name, [it.pid for it in mesh.nodes], nodes)
 
 
 def configure_server(
@@ -210,12 +216,6 @@ def write_lists(site: Site, home: Path) -> None:
     spread = (1 << 31 | at * 2_654_435_761 % (1 << 30) for at in range(1, site.addresses))
     addresses = [LISTED_ADDRESS, *(str(ipaddress.IPv4Address(number)) for number in spread)]
     (home / "scanners.txt").write_text("\n".join(addresses))
-
-
-def is_ready(ports: Ports) -> bool:
-    if not accepts(ports.admin):
-        return False
-    return http1.request(ports.admin, "/readyz", {"Host": "localhost"}).status == 200
 
 
 def serves_hits(ports: Ports) -> bool:

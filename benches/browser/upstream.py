@@ -12,7 +12,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import http1
-from processes import accepts, configure, free_port, program, run, running
+from harness.bench import configure, run
+from harness.ports import free_port, is_listening
+from harness.processes import program, running
 from rows import ETAG, HOST, KIB, MIX_KIB, image
 
 # How long the origin takes for a path below /slow/.
@@ -66,7 +68,7 @@ def start() -> Iterator[Origin]:
         values = {"origin": origin.port, "delay": delay, "etag": ETAG, "cart": CART}
         config = configure("origin.conf", home, **values)
         with running([program("nginx"), "-e", "stderr", "-c", config], home) as process:
-            process.wait_until(lambda: accepts(origin.port))
+            process.wait_until(lambda: is_listening(origin.port))
             yield origin
 
 

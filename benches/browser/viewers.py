@@ -11,7 +11,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import http1
-from processes import TIMEOUT_SECONDS, program, run
+from harness.bench import run
+from harness.processes import SERVER_TIMEOUT_SECONDS, program
 from rows import CHROME, HOST, SESSION, UNIQUE, Row
 from servers import Server
 from upstream import Origin
@@ -108,7 +109,7 @@ def h2load(row: Row, server: Server, origin: Origin, requests: int) -> list[floa
     options += [f"-n{requests}", f"-c{row.connections}", f"-m{row.streams}"]
     if row.rate:
         options.append(f"--rps={row.rate / row.connections}")
-    options += [f"--connect-to=127.0.0.1:{server.ports.https}", f"-N{TIMEOUT_SECONDS}"]
+    options += [f"--connect-to=127.0.0.1:{server.ports.https}", f"-N{SERVER_TIMEOUT_SECONDS}"]
     urls = [f"https://{HOST}{path}" for path in row.paths]
     with tempfile.NamedTemporaryFile("r") as log:
         output = run([program("h2load"), *options, f"--log-file={log.name}", *urls])

@@ -3,13 +3,15 @@
 import getpass
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from mesh import Mesh, get
-from processes import accepts, configure, free_port, program, run, running
+from harness.bench import configure, create_mesh, run
+from harness.mesh import Node
+from harness.ports import free_port, is_listening
+from harness.processes import program, running
 from workloads import FILM_BYTES, MIB, SIZES
 
 # nginx enforces `max_size` every ten seconds, in which the bench would fill its disks many times.
@@ -33,10 +35,10 @@ class Origin:
 @dataclass(frozen=True)
 class Cache:
     ports: list[int]
-    admin: int | None = None
+    node: Node | None = None
 
     def written_bytes(self) -> int:
-        nodes = get(self.admin, "/v1/caches")["nodes"] if self.admin else []
+        nodes = self.node.api("/v1/caches")["nodes"] if self.node else []
         return sum(disk["written_bytes"] for node in nodes for disk in node["disks"])
 
 
@@ -46,7 +48,7 @@ def start_origin(home: Path) -> Iterator[Origin]:
         (home / str(size)).write_bytes(bytes(size))
     port = free_port()
     with running(nginx_command(configure("origin.conf", home, port=port)), home) as process:
-        process.wait_until(partial(accepts, port))
+        process.wait_until(partial(is_listening, port))
         yield Origin(port, home / "sent")
 
 
@@ -65,7 +67,7 @@ def start_nginx(min_uses: int, home: Path, origin: Origin, disks: list[int]) -> 
     library = run([program("faketime"), "now", "printenv", "LD_PRELOAD"]).strip()
     env = ["env", f"--chdir={home}", f"LD_PRELOAD={library}", f"FAKETIME=+0 x{CLOCK_FACTOR}"]
     with running(env + nginx_command(file), home) as process:
-        process.wait_until(partial(accepts, port))
+        process.wait_until(partial(is_listening, port))
         for left_behind in Path("/dev/shm").glob(f"*faketime_*_{process.child.pid}"):
             left_behind.unlink()
         yield Cache([port])
@@ -85,9 +87,8 @@ def nginx_command(file: str) -> list[str]:
 def start_shoal(shoal: str, home: Path, origin: Origin, disks: list[int]) -> Iterator[Cache]:
     # In the ratio of the default to a disk of 1 GiB, for each of five nodes.
     memory_mib = sum(disks) // MIB // 20
-    with ExitStack() as stack:
-        mesh = Mesh(shoal, home, origin.port, stack)
+    with create_mesh(shoal, home, origin.port) as mesh:
         for size in disks:
-            mesh.add(f"--memory-mib={memory_mib}", f"--disk-gib={size / MIB / 1024}")
+            mesh.serve(f"--memory-mib={memory_mib}", f"--disk-gib={size / MIB / 1024}")
         time.sleep(GOSSIP_SECONDS)
-        yield Cache(mesh.ports(), mesh.nodes[0].admin)
+        yield Cache(mesh.ports(), mesh.nodes[0])

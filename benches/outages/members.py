@@ -1,6 +1,5 @@
 """Two members with gunicorn, and the proxies and connectors before them."""
 
-import json
 import os
 import signal
 from contextlib import ExitStack
@@ -8,8 +7,10 @@ from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
 
-from mesh import Mesh
-from processes import Process, accepts, configure, free_port, program, running
+from harness.bench import configure, create_mesh
+from harness.mesh import Mesh
+from harness.ports import free_port, is_listening
+from harness.processes import Process, program, running
 
 
 class Member:
@@ -25,7 +26,7 @@ class Member:
         command += [f"--chdir={self.home}", f"--pythonpath={Path(__file__).resolve().parent}"]
         command += ["--graceful-timeout=3", "--keep-alive=30", "shop"]
         self.process = self.stack.enter_context(running(command, self.home))
-        self.process.wait_until(partial(accepts, self.port))
+        self.process.wait_until(partial(is_listening, self.port))
 
     def signal_all(self, number: signal.Signals) -> None:
         os.killpg(self.process.child.pid, number)
@@ -44,7 +45,7 @@ class Servers:
     def start_haproxy(self) -> list[int]:
         port = free_port()
         file = configure("haproxy.cfg", self.home, port=port, a=self.a.port, b=self.b.port)
-        self.start([program("haproxy"), "-db", "-f", file]).wait_until(partial(accepts, port))
+        self.start([program("haproxy"), "-db", "-f", file]).wait_until(partial(is_listening, port))
         return [port]
 
     def start_pool(self, nodes: int) -> list[int]:
@@ -58,10 +59,11 @@ class Servers:
         return mesh.ports()
 
     def start_mesh(self, nodes: int, site: str, **values: str) -> Mesh:
-        mesh = Mesh(self.shoal, Path(mkdtemp(dir=self.home)), self.b.port, self.stack)
+        home = Path(mkdtemp(dir=self.home))
+        mesh = self.stack.enter_context(create_mesh(self.shoal, home, self.b.port))
         for _ in range(nodes):
-            mesh.add()
-        mesh.command("apply", configure(site, mesh.home, **values))
+            mesh.serve()
+        mesh.shoal("apply", configure(site, mesh.directory, **values))
         return mesh
 
     def start_connector(self, mesh: Mesh, token: str, member: Member) -> Process:
@@ -75,4 +77,4 @@ class Servers:
 
 
 def create_tunnel(mesh: Mesh, name: str) -> str:
-    return str(json.loads(mesh.command("tunnel", "create", name, "--site=site", "--json"))["token"])
+    return str(mesh.json("tunnel", "create", name, "--site=site")["token"])

@@ -1,13 +1,12 @@
 """What happens to the connectors of one tunnel. Of four nodes, at least one holds none at first."""
 
 import asyncio
-import json
 import signal
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 
+from harness.processes import Process
 from members import Member, Servers, create_tunnel
-from processes import Process
 from shoppers import Viewer
 
 OUTAGE_SECONDS = 15
@@ -44,7 +43,7 @@ class Tunnel:
         return task
 
     def states(self) -> list[str]:
-        [tunnel] = json.loads(self.mesh.command("tunnel", "list", "--json"))["tunnels"]
+        [tunnel] = self.mesh.json("tunnel", "list")["tunnels"]
         return sorted(it["state"] for it in tunnel["connectors"])
 
 

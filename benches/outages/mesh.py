@@ -1,1 +1,0 @@
-../offload/mesh.py
