@@ -39,11 +39,6 @@ impl Error {
     pub(crate) fn new(file: impl Display, cause: impl Into<Cause>) -> Error {
         Error { file: file.to_string(), cause: cause.into() }
     }
-
-    /// Whether the file does not exist.
-    pub fn is_not_found(&self) -> bool {
-        matches!(&self.cause, Cause::Io(error) if error.kind() == io::ErrorKind::NotFound)
-    }
 }
 
 /// For callers whose errors name the file themselves, and hold an [`io::Error`].

@@ -105,11 +105,9 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("site.toml");
         let missing = read(&file, 100).unwrap_err();
-        assert!(missing.is_not_found());
         assert!(missing.to_string().contains("site.toml: No such file"), "{missing}");
         std::fs::write(&file, b"a\n# Z\xfcrich\n").unwrap();
         let latin1 = read(&file, 100).unwrap_err();
-        assert!(!latin1.is_not_found());
         assert!(latin1.to_string().contains("site.toml: line 2: not UTF-8"), "{latin1}");
         assert!(read(&directory, 1 << 20).unwrap_err().to_string().contains("Is a directory"));
     }

@@ -37,11 +37,6 @@ impl State {
             && version < self.table.owners.first_version(key)
     }
 
-    /// Whether `actor` has used a token for some distributions.
-    pub fn is_site_token(&self, actor: Option<&Actor>) -> bool {
-        matches!(self.token_of(actor), Ok(Some(token)) if token.distributions.is_some())
-    }
-
     /// The sites whose quota `token` uses; `None` if it is for the whole mesh.
     pub fn account_of(&self, token: &Token) -> Option<Sites> {
         let sites = || token.distributions.clone().map(Arc::new);
