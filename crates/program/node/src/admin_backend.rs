@@ -154,7 +154,7 @@ impl manage::Keys for Backend {
     }
 
     fn access_secret(&self, token: model::purging::Digest) -> Option<model::token::SigningSecret> {
-        self.services.access_keys.secret(token)
+        Some(self.services.access_keys.find(|key| key.digest == token)?.secret)
     }
 
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {

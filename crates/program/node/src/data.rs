@@ -7,7 +7,6 @@ pub mod shelf;
 mod floor;
 pub mod migration;
 pub mod lost_log;
-pub(crate) mod access_keys;
-pub(crate) mod dns_credentials;
+pub(crate) mod credentials;
 pub(crate) mod audit_file;
 pub(crate) mod incidents_file;

@@ -29,7 +29,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use wire::dns::{GetDnsReport, READ_WAIT, SetChallenge};
 
-use crate::data::dns_credentials::DnsCredentials;
+use crate::data::credentials::Credentials;
 use domain::Domain;
 use probes::Probes;
 
@@ -46,7 +46,7 @@ pub(crate) struct DnsRecords {
     pub(crate) nodes: Arc<dyn Nodes>,
     pub(crate) gossip: Arc<Gossip>,
     pub(crate) neighbours: Arc<Neighbours>,
-    pub(crate) credentials: DnsCredentials,
+    pub(crate) credentials: Credentials<model::origin::SecretValue>,
     pub(crate) origins: Arc<dyn Origins>,
     pub(crate) program: Option<PathBuf>,
     pub(crate) leader: Mutex<Leader>,
@@ -155,7 +155,7 @@ impl DnsRecords {
     fn update_providers(&self, state: &State, leader: &mut Leader) {
         let mut before = std::mem::take(&mut leader.providers);
         for settings in state.dns_providers() {
-            let credential = self.credentials.of(settings);
+            let credential = self.credentials.find(|it| settings.accepts(it));
             let is_current = |known: &Arc<Provider>| {
                 let lacked_credential = matches!(known.client, Err(Error::NoCredential));
                 known.settings == *settings && !(lacked_credential && credential.is_some())

@@ -20,7 +20,6 @@ use follow::Follow;
 use follow::nodes::Handlers;
 use machine::Machine;
 use manage::Manager;
-use offload::spawn_blocking;
 use pki::certify::Certifier;
 use pki::renewal::Papers;
 use pki::vault::Vault;
@@ -36,7 +35,7 @@ use wire::traffic::{GetEndedOfSites, GetEvidence, SAMPLES_MAX};
 
 use crate::cluster::clock::Skew;
 use crate::config::expiring_files::ExpiringFiles;
-use crate::data::access_keys::AccessKeys;
+use crate::data::credentials::{AccessKey, Credentials};
 use crate::data::incidents_file::IncidentsFile;
 use crate::dns_records::DnsRecords;
 use crate::mesh::peer_drain::PeerDrain;
@@ -66,7 +65,7 @@ pub(crate) struct Sources {
     pub(crate) certifier: Arc<Certifier>,
     pub(crate) certificates: Arc<OnceLock<Arc<gateway::Certificates>>>,
     pub(crate) papers: Arc<Papers>,
-    pub(crate) access_keys: Arc<AccessKeys>,
+    pub(crate) access_keys: Arc<Credentials<AccessKey>>,
     pub(crate) dns_records: Arc<DnsRecords>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
     pub(crate) relay: Arc<Relay>,
@@ -92,16 +91,11 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     handlers.add(&node.journal, |journal, GetEvidence { after, all_max }| async move {
         Ok(journal.access_logs.samples().evidence(after, SAMPLES_MAX, all_max as usize))
     });
-    handlers.add(&node, |node, KeepSecrets(secrets)| async move {
-        spawn_blocking(move || {
-            node.access_keys.accept(secrets.into_iter().map(Into::into).collect())
-        })
-        .await
-        .map_err(|_| QueryError::Busy)
+    handlers.add(&node.access_keys, |keys, KeepSecrets(secrets)| async move {
+        Ok(keys.accept(secrets.into_iter().map(AccessKey::new).collect()).await)
     });
-    handlers.add(&node, |node, KeepRegisteredKeys(secrets)| async move {
-        let accepted = spawn_blocking(move || node.access_keys.accept(secrets));
-        accepted.await.map_err(|_| QueryError::Busy)
+    handlers.add(&node.access_keys, |keys, KeepRegisteredKeys(secrets)| async move {
+        Ok(keys.accept(secrets.into_iter().map(AccessKey::new).collect()).await)
     });
     handlers.add(&node, |node, request: SignedRequest| async move {
         let Some(manager) = node.manager.get() else { return Ok(None) };

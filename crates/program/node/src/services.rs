@@ -37,8 +37,7 @@ use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
 use crate::config::expiring_files::ExpiringFiles;
 use crate::config::{Config, OriginSettings};
-use crate::data::access_keys::{AccessKeys, SharedKeys};
-use crate::data::dns_credentials::DnsCredentials;
+use crate::data::credentials::{AccessKey, Credentials};
 use crate::data::incidents_file::IncidentsFile;
 use crate::dns_records::DnsRecords;
 use crate::mesh::commands::Commands;
@@ -103,7 +102,7 @@ pub(crate) struct Services {
     /// Issues certificates.
     pub(crate) certifier: Arc<Certifier>,
     /// The secrets of tokens that sign AWS requests.
-    pub(crate) access_keys: Arc<AccessKeys>,
+    pub(crate) access_keys: Arc<Credentials<AccessKey>>,
     /// Answers such requests for other nodes. It is set once it is built on these services.
     pub(crate) manager: Arc<OnceLock<manage::Manager>>,
     /// Keeps the records at DNS providers while this node leads.
@@ -134,10 +133,9 @@ impl Services {
 
     /// All that only voters hold.
     pub(crate) fn voter_secrets(&self) -> [Arc<dyn adapters::secrets::VoterSecret>; 3] {
-        let access_keys = SharedKeys { keys: self.access_keys.clone(), nodes: self.nodes.clone() };
         [
             self.certifier.clone(),
-            Arc::new(access_keys),
+            self.access_keys.clone(),
             Arc::new(self.dns_records.credentials.clone()),
         ]
     }
@@ -207,10 +205,9 @@ impl Services {
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
         let dns_records =
             dns_records(config, foundation, &follow, (&gossip, &neighbours), &outbound)?;
-        let group = foundation.raft.group.clone();
         let services = Services {
+            access_keys: Arc::new(dns_records.credentials.open_beside()?),
             dns_records: Arc::new(dns_records),
-            access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
             manager: Arc::default(),
             peer_drain: Arc::default(),
             clock_skew: Arc::default(),
@@ -372,7 +369,7 @@ fn dns_records(
 ) -> anyhow::Result<DnsRecords> {
     let (group, nodes) = (foundation.raft.group.clone(), nodes(foundation, neighbours));
     Ok(DnsRecords {
-        credentials: DnsCredentials::open(&config.data_dir, follow.clone(), group, nodes.clone())?,
+        credentials: Credentials::open(&config.data_dir, follow.clone(), group, nodes.clone())?,
         follow: follow.clone(),
         nodes,
         gossip: gossip.clone(),
