@@ -2,7 +2,9 @@
 //!
 //! A worker that computes holds up the tasks in its queue, and often all timers and sockets: those
 //! of viewers, heartbeats and leases. `block_in_place` would move the worker to another thread each
-//! time, and with it every cache that is kept per thread.
+//! time, and with it every cache that is kept per thread. What can hang gets a [`Pool`] instead.
+
+mod pool;
 
 use std::any::Any;
 use std::pin::Pin;
@@ -11,6 +13,8 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use tokio::sync::Notify;
 use tokio::task::{JoinError, JoinHandle};
+
+pub use pool::Pool;
 
 /// A future that can be moved to another thread.
 pub type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
@@ -27,7 +31,23 @@ impl Wake for Woken {
 
 /// Polls `task` on a thread for blocking work. It holds no thread while it waits, and dropping the
 /// result cancels it as usual.
-pub async fn run<T: Send + 'static>(mut task: Task<T>) -> T {
+pub async fn run<T: Send + 'static>(task: Task<T>) -> T {
+    match poll_on(task, spawn_blocking).await {
+        Ok(output) => output,
+        Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+        // The runtime is shutting down.
+        Err(_) => std::future::pending().await,
+    }
+}
+
+/// One poll of a task, which returns the task unless it has ended.
+type Step<T> = Box<dyn FnOnce() -> Result<T, Task<T>> + Send>;
+
+/// Has `call` make each poll of `task`.
+async fn poll_on<T: 'static, E, F: Future<Output = Result<Result<T, Task<T>>, E>>>(
+    mut task: Task<T>,
+    call: impl Fn(Step<T>) -> F,
+) -> Result<T, E> {
     let woken = Arc::new(Woken(Notify::new()));
     loop {
         let waker = Waker::from(woken.clone());
@@ -35,12 +55,9 @@ pub async fn run<T: Send + 'static>(mut task: Task<T>) -> T {
             Poll::Ready(output) => Ok(output),
             Poll::Pending => Err(task),
         };
-        task = match spawn_blocking(poll).await {
-            Ok(Ok(output)) => return output,
-            Ok(Err(pending)) => pending,
-            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-            // The runtime is shutting down.
-            Err(_) => std::future::pending().await,
+        task = match call(Box::new(poll)).await? {
+            Ok(output) => return Ok(output),
+            Err(pending) => pending,
         };
         woken.0.notified().await;
     }
