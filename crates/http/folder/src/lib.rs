@@ -19,9 +19,9 @@ mod tests;
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::sync::Arc;
-use std::time::SystemTime;
-use std::{fmt, io};
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, SystemTime};
+use std::{fmt, io, thread};
 
 use tokio::io::DuplexStream;
 use tokio::net::UnixStream;
@@ -31,6 +31,9 @@ use files::Files;
 pub use private::{CACHE_MARKER, DATA_MARKER, LOGS_MARKER};
 pub use server::Clock;
 use server::Server;
+
+/// How long the settings wait for one folder, so that one that hangs does not keep back the others.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A path whose content is served, or that is connected to.
 #[derive(Clone)]
@@ -89,15 +92,11 @@ impl LocalOrigin {
                 Allowance::LinkTarget(path) => files.link_targets.push(path.clone()),
             }
         }
-        for path in [&files.root].into_iter().chain(&files.link_targets) {
-            let folder = resolved(path);
-            // What cannot be examined now is refused at each request.
-            let listed = files::overlap(&folder, &files.private).map(PathBuf::as_path);
-            if let Some(private) = listed.or_else(|| private::node_data(&folder).ok()?)
-                && !self.is_socket
-            {
-                return Err(Exposure { private: private.to_owned(), folder });
-            }
+        if !self.is_socket {
+            let (sender, checked) = mpsc::channel();
+            let own = files.clone();
+            drop(thread::Builder::new().spawn(move || drop(sender.send(check_exposure(&own)))));
+            checked.recv_timeout(CHECK_TIMEOUT).unwrap_or(Ok(()))?;
         }
         Ok(LocalOrigin { server: Arc::new(Server::new(files, self.server.clock.clone())), ..self })
     }
@@ -131,7 +130,8 @@ impl LocalOrigin {
         &self,
         is_allowed: Box<dyn Fn() -> bool + Send>,
     ) -> io::Result<Either<DuplexStream, UnixStream>> {
-        if !self.is_socket && tokio::fs::metadata(self.path()).await?.is_dir() {
+        let path = self.path().to_owned();
+        if !self.is_socket && self.server.threads.call(move || path.metadata()).await??.is_dir() {
             return Ok(Either::Left(self.server.clone().connect(is_allowed)));
         }
         UnixStream::connect(self.path()).await.map(Either::Right)
@@ -195,6 +195,18 @@ impl fmt::Display for Allowance {
             Allowance::LinkTarget(path) => path.display().fmt(f),
         }
     }
+}
+
+/// What cannot be examined now, or not in time, is refused at each request.
+fn check_exposure(files: &Files) -> Result<(), Exposure> {
+    for path in [&files.root].into_iter().chain(&files.link_targets) {
+        let folder = resolved(path);
+        let listed = files::overlap(&folder, &files.private).map(PathBuf::as_path);
+        if let Some(private) = listed.or_else(|| private::node_data(&folder).ok()?) {
+            return Err(Exposure { private: private.to_owned(), folder });
+        }
+    }
+    Ok(())
 }
 
 /// `path` without links, as far as it exists.

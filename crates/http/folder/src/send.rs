@@ -2,6 +2,7 @@
 
 use std::io;
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use caching::{Condition, Ranged};
@@ -13,7 +14,7 @@ use http_body_util::StreamBody;
 use http_body_util::combinators::UnsyncBoxBody;
 use hyper::body::Frame;
 use model::Path;
-use tokio::task::spawn_blocking;
+use offload::Pool;
 
 use crate::content::Content;
 
@@ -23,6 +24,7 @@ pub(crate) type Body = UnsyncBoxBody<Bytes, io::Error>;
 pub(crate) fn send(
     request: &Parts,
     content: Content,
+    threads: &Arc<Pool>,
     response: &mut Response<Body>,
 ) -> io::Result<()> {
     let length = content.length();
@@ -51,7 +53,7 @@ pub(crate) fn send(
     };
     *response.status_mut() = status;
     if method == Method::GET {
-        *response.body_mut() = body(content, bytes)?;
+        *response.body_mut() = body(content, bytes, threads.clone())?;
     }
     Ok(())
 }
@@ -78,24 +80,22 @@ pub(crate) fn add_validators(
 
 /// Blocks for the first chunk, so that a small file needs no second thread, and a file that has
 /// just changed is found before the head is sent.
-fn body(mut content: Content, mut bytes: Range<u64>) -> io::Result<Body> {
+fn body(mut content: Content, mut bytes: Range<u64>, threads: Arc<Pool>) -> io::Result<Body> {
     if bytes.is_empty() {
         return Ok(Body::default());
     }
     let first = content.read(bytes.start, bytes.end)?;
     bytes.start += first.len() as u64;
-    let next = |(mut content, bytes): (Content, Range<u64>)| async move {
+    let next = |(mut content, bytes, threads): (Content, Range<u64>, Arc<Pool>)| async move {
         if bytes.is_empty() {
             return Ok(None);
         }
-        let read = move || {
-            let chunk = content.read(bytes.start, bytes.end)?;
-            let rest = bytes.start + chunk.len() as u64..bytes.end;
-            Ok(Some((Frame::data(chunk), (content, rest))))
-        };
-        spawn_blocking(read).await?
+        let read = move || content.read(bytes.start, bytes.end).map(|chunk| (chunk, content));
+        let (chunk, content) = threads.call(read).await??;
+        let rest = bytes.start + chunk.len() as u64..bytes.end;
+        Ok(Some((Frame::data(chunk), (content, rest, threads))))
     };
-    let rest = stream::try_unfold((content, bytes), next);
+    let rest = stream::try_unfold((content, bytes, threads), next);
     Ok(Body::new(StreamBody::new(stream::iter([Ok(Frame::data(first))]).chain(rest))))
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use caching::unfinished::{self, FORBIDDING};
-use futures_util::FutureExt;
 use http::header::{ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
@@ -18,8 +17,8 @@ use model::Path;
 use model::fields::folder::{AUTHENTICATED, DEFAULT_CACHE_CONTROL, REFUSED, TARGET};
 use model::fields::remove_where;
 use model::fields::stored::OWN_CACHE_CONTROL;
+use offload::Pool;
 use tokio::io::{DuplexStream, duplex};
-use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use crate::content::Content;
@@ -32,6 +31,8 @@ use crate::settings::has_directive;
 use crate::target::{is_about_file, target};
 
 const BUFFER_BYTES: usize = 64 * 1024;
+/// Concurrent calls of the file system for one folder. Further requests wait.
+const THREADS_MAX: usize = 32;
 /// How often a request begins again, since a deploy has replaced its release or its file.
 const ATTEMPTS_MAX: usize = 6;
 /// For how long the root may be missing between the two renames of a deploy.
@@ -47,11 +48,13 @@ pub(crate) struct Server {
     pub(crate) releases: Releases,
     pub(crate) clock: Clock,
     pub(crate) closed: CancellationToken,
+    pub(crate) threads: Arc<Pool>,
 }
 
 impl Server {
     pub(crate) fn new(files: Files, clock: Clock) -> Server {
-        Server { releases: Releases::of(files), clock, closed: CancellationToken::new() }
+        let threads = Arc::new(Pool::new("folder", THREADS_MAX));
+        Server { releases: Releases::of(files), clock, closed: CancellationToken::new(), threads }
     }
 
     /// The connection's task ends when it is dropped.
@@ -63,13 +66,13 @@ impl Server {
         let closed = self.closed.clone();
         // An error closes the connection, so that caches serve what they have.
         let service = service_fn(move |request: Request<Incoming>| {
-            let server = self.clone();
+            let (server, threads) = (self.clone(), self.threads.clone());
             let is_allowed = is_allowed();
-            let response = spawn_blocking(move || match is_allowed {
+            let respond = move || match is_allowed {
                 true => server.respond(&request.into_parts().0),
                 false => Err(ErrorKind::PermissionDenied.into()),
-            });
-            response.map(|joined| joined?)
+            };
+            async move { threads.call(respond).await? }
         });
         let mut http = http1::Builder::new();
         let connection = http.max_headers(256).serve_connection(TokioIo::new(stream), service);
@@ -88,7 +91,7 @@ impl Server {
         let mut last_error = None;
         while !self.closed.is_cancelled() {
             let server = self.clone();
-            let checked = spawn_blocking(move || server.releases.check((server.clock)())).await;
+            let checked = self.threads.call(move || server.releases.check((server.clock)())).await;
             // The path may be that of a socket, or of a folder that is yet to be built.
             let error =
                 checked.ok().and_then(Result::err).filter(|it| !crate::stamp::is_missing(it));
@@ -131,7 +134,7 @@ impl Server {
         let is_read = request.method == Method::GET || request.method == Method::HEAD;
         match found? {
             Found::Outcome(lookup, url, outcome) if is_read || keeps_method(&outcome) => {
-                answer(request, &lookup, &url, outcome, &mut response)?;
+                answer((request, &self.threads), &lookup, &url, outcome, &mut response)?;
             }
             Found::NoSettings => {
                 headers.insert(
@@ -189,7 +192,7 @@ fn keeps_method(outcome: &Outcome) -> bool {
 }
 
 fn answer(
-    request: &Parts,
+    (request, threads): (&Parts, &Arc<Pool>),
     lookup: &Lookup<'_>,
     url: &Path,
     outcome: Outcome,
@@ -223,7 +226,7 @@ fn answer(
             if !content.is_complete || release.may_lack_headers(now) {
                 unfinished::mark(headers);
             }
-            send(request, content, response)?;
+            send(request, content, threads, response)?;
             if response.status() != StatusCode::NOT_MODIFIED {
                 warn_of_nested_settings(lookup, &path);
             }

@@ -1,5 +1,6 @@
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -395,4 +396,28 @@ fn response_ends_only_if_its_bytes_are_overwritten() {
     assert!(content.read(10, 20).is_ok());
     fs::write(&path, vec![b'b'; 1 << 20]).unwrap();
     assert!(content.read(20, 30).is_err());
+}
+
+#[tokio::test]
+async fn a_folder_that_hangs_takes_only_its_own_threads() {
+    let (_home, origin) = site();
+    let (calls, disk) = (Arc::new(AtomicUsize::new(0)), Arc::new(parking_lot::RwLock::new(())));
+    let (counted, hanging) = (calls.clone(), disk.clone());
+    let hung = origin.clone().with_clock(Arc::new(move || {
+        counted.fetch_add(1, SeqCst);
+        drop(hanging.read());
+        now() + AGE
+    }));
+    std::mem::forget(disk.write());
+    // More than the runtime has threads for blocking work.
+    let requests = (0..600).map(|_| hung.clone());
+    let requests =
+        requests.map(|it| tokio::spawn(async move { get(&it, "/about.html", "").await }));
+    let requests = Vec::from_iter(requests);
+    while calls.load(SeqCst) < 32 {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    requests.iter().for_each(|it| it.abort());
+    assert!(get(&origin, "/about.html", "").await.contains("200 OK"));
+    assert_eq!(calls.load(SeqCst), 32);
 }
