@@ -82,6 +82,8 @@ pub struct Surroundings {
 pub(crate) struct Disk {
     shared: Arc<Shared>,
     room: Room,
+    /// For all that reads it.
+    pub(crate) threads: offload::Pool,
     queue: Mutex<Option<Sender<Work>>>,
     writer: Mutex<Option<thread::JoinHandle<()>>>,
 }
@@ -141,7 +143,8 @@ impl Disk {
             move || shared.write_until_closed(&offers, &in_memory)
         })?;
         let (queue, writer) = (Mutex::new(Some(queue)), Mutex::new(Some(writer)));
-        Ok(Disk { shared, room: Room::new(), queue, writer })
+        let threads = offload::Pool::new("cache-read", reader::READS_MAX);
+        Ok(Disk { shared, room: Room::new(), threads, queue, writer })
     }
 
     /// Whether it probably has an entry under `key`.

@@ -372,16 +372,19 @@ impl ports::Store for Store {
         max: usize,
     ) -> BoxFuture<'static, io::Result<Option<Page>>> {
         let disks = self.disks.clone();
-        let read = move || {
+        Box::pin(async move {
             for disk in disks {
-                match segment.checked_sub(disk.segments()?) {
-                    Some(later) => segment = later,
-                    None => return disk.page(segment, after, max).map(Some),
-                }
+                let Some(later) = segment.checked_sub(disk.segments()?) else {
+                    let read = disk.clone();
+                    return disk
+                        .threads
+                        .call(move || read.page(segment, after, max).map(Some))
+                        .await?;
+                };
+                segment = later;
             }
             Ok(None)
-        };
-        async move { spawn_blocking(read).await? }.boxed()
+        })
     }
 
     fn has_room(&self, key: &CacheKey) -> bool {

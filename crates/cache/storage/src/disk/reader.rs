@@ -10,7 +10,6 @@ use model::limits::SLICE_BYTES;
 use model::{CacheKey, Fields, Object};
 use ports::{CachedResponse, Entry};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::disk::Disk;
@@ -21,7 +20,7 @@ use crate::disk::record::{Record, Start};
 use crate::disk::volume::Volume;
 
 /// Reads at once. More of them wait nowhere.
-const READS_MAX: usize = 256;
+pub(super) const READS_MAX: usize = 256;
 /// KiB of all reads in progress; a larger record is read alone. Others wait for their turn.
 const READ_KIB_MAX: u32 = 16 * 1024;
 /// How long a read may take before the next tier is asked instead, and how much longer for each
@@ -83,7 +82,7 @@ impl Disk {
             self.shared.volume.load_full().filter(|_| !self.shared.has_just_failed(&key))?;
         let patience = PATIENCE + PATIENCE_PER_MIB * (bytes >> 20) as u32;
         let room = timeout(patience, self.room.take(bytes)).await.ok()??;
-        let reading = spawn_blocking(move || (read(&volume), room));
+        let reading = self.threads.call(move || (read(&volume), room));
         match timeout(patience, reading).await {
             Ok(Ok((Ok(found), _room))) => return found,
             Ok(Ok((Err(error), _))) => {
