@@ -6,16 +6,22 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use offload::Pool;
 
 use crate::fault::Fault;
 use crate::memory::{Memory, MemoryDisk};
 use crate::snapshot_file::SnapshotFile;
 
+/// One each for a sync, the state machine, a snapshot, the journal and a truncation, and some more.
+const THREADS_MAX: usize = 8;
+
 /// Where a group stores its data.
 #[derive(Clone, Debug)]
 pub(crate) enum Medium {
-    /// Files and sled.
-    Directory(PathBuf, Fault),
+    /// Files and sled, with the threads that use them.
+    Directory(PathBuf, Fault, Arc<Pool>),
     /// Memory, with a name that stands for a directory in messages.
     Memory(PathBuf, Memory),
 }
@@ -29,21 +35,23 @@ impl Medium {
     /// The directory, for messages.
     pub(crate) fn directory(&self) -> &Path {
         match self {
-            Medium::Directory(directory, _) | Medium::Memory(directory, _) => directory,
+            Medium::Directory(directory, ..) | Medium::Memory(directory, _) => directory,
         }
     }
 
     /// The first failure since it was opened.
     pub(crate) fn fault(&self) -> Fault {
         match self {
-            Medium::Directory(_, fault) | Medium::Memory(_, Memory { fault, .. }) => fault.clone(),
+            Medium::Directory(_, fault, _) | Medium::Memory(_, Memory { fault, .. }) => {
+                fault.clone()
+            }
         }
     }
 
     /// A file that is always replaced as a whole.
     pub(crate) fn file(&self, name: &'static str) -> SnapshotFile {
         match self {
-            Medium::Directory(directory, _) => SnapshotFile::at(directory, name),
+            Medium::Directory(directory, ..) => SnapshotFile::at(directory, name),
             Medium::Memory(_, memory) => SnapshotFile::in_memory(memory.clone(), name),
         }
     }
@@ -54,9 +62,8 @@ impl Medium {
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         match self {
-            Medium::Directory(_, fault) => {
-                let done = tokio::task::spawn_blocking(work).await;
-                let done = done.unwrap_or_else(|panic| Err(io::Error::other(panic)));
+            Medium::Directory(_, fault, threads) => {
+                let done = threads.call(work).await.flatten();
                 done.inspect_err(|error| fault.note_if_full(error))
             }
             Medium::Memory(..) => work(),
@@ -66,6 +73,7 @@ impl Medium {
 
 impl From<&Path> for Medium {
     fn from(directory: &Path) -> Medium {
-        Medium::Directory(directory.to_owned(), Fault::default())
+        let threads = Arc::new(Pool::new("log", THREADS_MAX).keeping_one());
+        Medium::Directory(directory.to_owned(), Fault::default(), threads)
     }
 }

@@ -10,3 +10,9 @@ pub mod lost_log;
 pub(crate) mod credentials;
 pub(crate) mod audit_file;
 pub(crate) mod incidents_file;
+
+use std::sync::LazyLock;
+
+/// The threads that use the files beside the log, so that a disk that hangs leaves management alone.
+pub(crate) static THREADS: LazyLock<offload::Pool> =
+    LazyLock::new(|| offload::Pool::new("data", 32).keeping_one());

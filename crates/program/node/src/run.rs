@@ -110,7 +110,8 @@ async fn start(
     tasks.spawn(leaving::keep(services.follow.clone(), connections.clone()).map(Ok).boxed());
     if let Some(path) = &config.admin.audit_file {
         let file = AuditFile::open(path, &config.data_dir)?;
-        tasks.spawn(offload::run(file.run(services.follow.clone()).boxed()).map(Ok).boxed());
+        let written = crate::data::THREADS.run(file.run(services.follow.clone()).boxed());
+        tasks.spawn(written.map(|it| Ok(it?)).boxed());
     }
     let services = Arc::new(services);
     let manager = admin_backend::manager(&config, &foundation, services.clone(), control.clone());

@@ -142,7 +142,7 @@ mod tests {
         let links = Links::default();
         let mut nodes = Vec::new();
         for number in 1..=4 {
-            nodes.push(links.node(number).await);
+            nodes.push(links.in_memory(number, &crate::MemoryDisk::default()).await);
         }
         nodes[0].group.bootstrap().await.unwrap();
         let start = Instant::now();

@@ -5,10 +5,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use model::NodeName;
-use offload::spawn_blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::data::directory;
+use crate::data::{THREADS, directory};
 use crate::system::own_address::OwnAddress;
 
 const FILE: &str = "addresses.toml";
@@ -33,7 +32,7 @@ impl AddressFile {
     /// Replaces the file, and returns whether it is on the disk.
     pub(crate) async fn store(self, data_dir: &Path) -> bool {
         let data_dir = data_dir.to_owned();
-        let written = spawn_blocking(move || self.write(&data_dir)).await;
+        let written = THREADS.call(move || self.write(&data_dir)).await;
         if let Ok(Err(error)) = &written {
             tracing::warn!("cannot store the addresses that this node has learned: {error:#}");
         }

@@ -39,7 +39,7 @@ impl AuditFile {
     }
 
     /// Writes new events for as long as the node runs. After an error it tries again. It blocks on
-    /// the disk, so it is for [`offload::run`].
+    /// the disk, so it is for [`offload::Pool::run`].
     pub(crate) async fn run(mut self, node: Arc<Follow>) {
         let mut is_failing = false;
         loop {

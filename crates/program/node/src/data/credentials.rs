@@ -22,11 +22,10 @@ use model::purging::Digest;
 use model::sort::CollectTree;
 use model::token::SigningSecret;
 use model::{FieldValue, NodeName, TokenSecret};
-use offload::spawn_blocking;
 use parking_lot::Mutex;
 use wire::dns::KeepDnsCredentials;
 
-use crate::data::directory;
+use crate::data::{THREADS, directory};
 
 /// A kind of credential.
 pub(crate) trait Credential: Clone + Send + Sync + 'static {
@@ -91,7 +90,7 @@ impl<C: Credential> Credentials<C> {
     /// Returns whether the file has the result. A failure is logged.
     async fn change(&self, change: impl FnOnce(&mut BTreeMap<String, C>) + Send + 'static) -> bool {
         let (held, data_dir) = (self.by_line.clone(), self.data_dir.clone());
-        let written = spawn_blocking(move || {
+        let written = THREADS.call(move || {
             let mut held = held.lock();
             let mut next = held.clone();
             change(&mut next);

@@ -13,10 +13,9 @@ use consensus::Group;
 use control::State;
 use follow::Replica;
 use model::{Instance, Member, sort};
-use offload::spawn_blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::data::directory;
+use crate::data::{THREADS, directory};
 
 /// The name of the file.
 pub(crate) const FILE: &str = "member.toml";
@@ -75,7 +74,7 @@ pub(crate) async fn keep(data_dir: PathBuf, me: Member, group: Group, replica: A
         let wanted = MemberFile::of(&replica.state(), &me, &voters);
         if let Some(wanted) = wanted.filter(|wanted| written.as_ref() != Some(wanted)) {
             let (file, data_dir) = (wanted.clone(), data_dir.clone());
-            if let Ok(Err(error)) = spawn_blocking(move || file.write(&data_dir)).await {
+            if let Ok(Err(error)) = THREADS.call(move || file.write(&data_dir)).await {
                 tracing::warn!("{FILE} is out of date: {error:#}");
                 tokio::time::sleep(RETRY).await;
                 continue;

@@ -47,7 +47,7 @@ pub struct Shelf {
     /// For `stale-if-error` (R23). Without it, a process waits until the mesh has listed it.
     floor: Floor,
     /// The last change of the configuration that the journal could not store (R32).
-    unstored: Floor,
+    unstored: Arc<Floor>,
     queue: mpsc::Sender<Work>,
     _writer: AbortOnDropHandle<()>,
 }
@@ -89,7 +89,7 @@ impl Shelf {
             snapshot_bytes: snapshot_bytes.into(),
             has_gap,
             floor: Floor::open(directory.join("floor")),
-            unstored: Floor::reserve(directory.join("unstored")),
+            unstored: Floor::reserve(directory.join("unstored")).into(),
             queue,
             _writer: writer,
         })
@@ -132,7 +132,10 @@ impl follow::Shelf for Shelf {
             let (answer, synced) = oneshot::channel();
             drop(self.queue.send(Work::Sync(answer)).await);
             if synced.await.ok().flatten() < Some(position.packed()) && position > self.unstored() {
-                self.unstored.raise(position);
+                let unstored = self.unstored.clone();
+                if super::THREADS.call(move || unstored.raise(position)).await.is_err() {
+                    self.unstored.raise(position);
+                }
             }
         })
     }

@@ -20,7 +20,10 @@ const READ_TIMEOUT: Duration = Duration::from_millis(400);
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, SyncIncidents(more)| async move {
-        spawn_blocking(move || node.incidents.merge(more)).await.map_err(|_| QueryError::Busy)
+        crate::data::THREADS
+            .call(move || node.incidents.merge(more))
+            .await
+            .map_err(|_| QueryError::Busy)
     });
     handlers.add(node, |node, Deliver(name, message)| async move {
         let state = Arc::clone(&node.follow.replica.state());

@@ -8,7 +8,6 @@ use follow::Follow;
 use follow::nodes::Nodes;
 use machine::Machine;
 use model::{DistributionName, NodeName};
-use offload::spawn_blocking;
 use parking_lot::Mutex;
 use telemetry::{History, HistoryError};
 use tokio::sync::Semaphore;
@@ -108,7 +107,7 @@ impl HistoryService {
         let history = self.history.clone();
         let call = async {
             let permit = permits.clone().acquire_owned().await;
-            spawn_blocking(move || (work(&history), permit)).await
+            crate::data::THREADS.call(move || (work(&history), permit)).await
         };
         let Ok(Ok((result, _))) = timeout(CALL_TIMEOUT, call).await else {
             return Err(QueryError::Busy);
