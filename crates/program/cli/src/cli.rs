@@ -115,7 +115,7 @@ pub fn main(long_version: &'static str) -> ExitCode {
     // In huge pages, a small node takes nearly twice the memory, and is no faster. Old kernels
     // cannot do without them.
     _ = rustix::thread::disable_transparent_huge_pages(true);
-    let outcome = match runtime::build() {
+    let outcome = match runtime::build(matches!(command, Command::Serve(_) | Command::Node(_))) {
         Ok(runtime) => {
             let outcome = runtime.block_on(async {
                 match domains.resolve(&globals.admin).await?.then(|| parse(long_version, &domains))
@@ -129,7 +129,7 @@ pub fn main(long_version: &'static str) -> ExitCode {
             runtime.shutdown_background();
             outcome.map_err(node::restart::if_asked)
         }
-        Err(error) => Err(error.into()),
+        Err(error) => Err(error),
     };
     if let Some(unfinished) = outcome.as_ref().err().and_then(|e| e.downcast_ref::<Unfinished>()) {
         return unfinished.report(globals.json);

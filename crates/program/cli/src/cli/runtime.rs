@@ -1,8 +1,11 @@
 //! The runtime on which a command runs.
 
-use std::io;
+use std::num::NonZero;
+use std::thread;
 use std::time::Duration;
 
+use anyhow::Context;
+use parking_lot::RwLock;
 use tokio::runtime::{Builder, Runtime};
 
 /// How long a thread for blocking work may be idle. tokio wakes idle threads in turn, so each task
@@ -10,8 +13,30 @@ use tokio::runtime::{Builder, Runtime};
 /// default of 10 s, a node would keep all threads of its largest burst.
 const THREAD_IDLE_TIMEOUT: Duration = Duration::from_millis(100);
 
-pub(super) fn build() -> io::Result<Runtime> {
-    Builder::new_multi_thread().thread_keep_alive(THREAD_IDLE_TIMEOUT).enable_all().build()
+/// What a node needs beside its workers: for the log, disks, folders, logs, functions and management.
+const NODE_THREADS: usize = 24;
+
+pub(super) fn build(is_node: bool) -> anyhow::Result<Runtime> {
+    let workers = thread::available_parallelism().map_or(1, NonZero::get);
+    check_task_limit(workers + if is_node { NODE_THREADS } else { 2 })?;
+    Ok(Builder::new_multi_thread().thread_keep_alive(THREAD_IDLE_TIMEOUT).enable_all().build()?)
+}
+
+/// Fails unless so many `threads` can run at once. Several limits apply, so it tries.
+fn check_task_limit(threads: usize) -> anyhow::Result<()> {
+    let gate = RwLock::new(());
+    let started = thread::scope(|scope| {
+        let _closed = gate.write();
+        (0..threads).try_for_each(|_| {
+            thread::Builder::new().spawn_scoped(scope, || drop(gate.read())).map(drop)
+        })
+    });
+    started.with_context(|| {
+        format!(
+            "cannot start {threads} threads: raise the limit on tasks, which is TasksMax in systemd, \
+             --pids-limit in Docker, or `ulimit -u`"
+        )
+    })
 }
 
 /// If the system refuses a new thread, as at `TasksMax`, tokio queues blocking work for a thread
@@ -41,7 +66,7 @@ mod tests {
     #[test]
     fn threads_of_a_burst_end_while_periodic_work_goes_on() {
         const BURST: usize = 40;
-        let runtime = build().unwrap();
+        let runtime = build(false).unwrap();
         let barrier = Arc::new(Barrier::new(BURST + 1));
         for _ in 0..BURST {
             let barrier = barrier.clone();
@@ -62,7 +87,7 @@ mod tests {
 
     #[test]
     fn blocking_work_is_done_while_the_system_refuses_threads() {
-        let runtime = build().unwrap();
+        let runtime = build(false).unwrap();
         runtime.block_on(async { keep_one_thread() });
         std::thread::sleep(THREAD_IDLE_TIMEOUT * 3);
         let calls = [libc::SYS_clone, libc::SYS_clone3].map(|call| (call, Vec::new()));
@@ -71,7 +96,8 @@ mod tests {
         let filter = SeccompFilter::new(calls.into(), SeccompAction::Allow, refuse, arch).unwrap();
         let refused = std::thread::spawn(move || {
             seccompiler::apply_filter(&BpfProgram::try_from(filter).unwrap()).unwrap();
-            assert!(std::thread::Builder::new().spawn(|| ()).is_err());
+            let error = build(true).unwrap_err().to_string();
+            assert!(error.contains("raise the limit on tasks"), "{error}");
             let tasks = [1, 2, 3].map(|number| runtime.spawn_blocking(move || number));
             tasks.map(|task| runtime.block_on(task).unwrap())
         });
