@@ -24,6 +24,7 @@ pub(crate) mod sample;
 
 use std::sync::Arc;
 
+use futures_util::future::{Either, select};
 use futures_util::{FutureExt, StreamExt};
 use http::HeaderMap;
 use ports::account::StateLog;
@@ -230,7 +231,16 @@ impl FillTask<'_> {
                 let is_new = self.is_object() && request.mode != Mode::Run;
                 let buffer = is_new.then(|| self.writer.fill());
                 let route = self.sources.route.as_mut()?;
-                let reply = ask::one(world, request, known, route, on_route, buffer).await?;
+                let is_for_viewers = is_new && copy.is_none() && !request.purpose.is_for_cache();
+                let reply = if is_for_viewers && !request.server().is_awaited_alone {
+                    let reply = Box::pin(ask::one(world, request, known, route, on_route, buffer));
+                    match select(reply, Box::pin(self.writer.readers_left())).await {
+                        Either::Left((reply, _)) => reply?,
+                        Either::Right(_) => return Some(Step::Abort(Abort::Abandoned)),
+                    }
+                } else {
+                    ask::one(world, request, known, route, on_route, buffer).await?
+                };
                 reply.map_or_else(Step::fail, Step::Classify)
             }
         })

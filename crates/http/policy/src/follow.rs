@@ -93,6 +93,7 @@ pub fn as_origin(listing: &Origin, location: &Location) -> Option<Origin> {
     Some(Origin {
         id: listing.id.clone(),
         roots: listing.roots.clone(),
+        connections_max: listing.connections_max.min(listing.requests_max.unwrap_or(u32::MAX)),
         connection_timeout_seconds: listing.connection_timeout_seconds,
         response_timeout_seconds: listing.response_timeout_seconds,
         response_completion_timeout_seconds: listing.response_completion_timeout_seconds,

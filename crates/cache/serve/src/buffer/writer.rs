@@ -122,6 +122,20 @@ impl Writer {
         self.fill.lock().content.whole_with(last)
     }
 
+    /// Waits until it has had readers, and all have left. No more can join then.
+    pub(crate) async fn readers_left(&self) {
+        poll_fn(|context| {
+            let mut inner = self.fill.lock();
+            if inner.next_reader > 0 && inner.readers.is_empty() {
+                inner.takes_readers = false;
+                return Poll::Ready(());
+            }
+            inner.writer = Some(context.waker().clone());
+            Poll::Pending
+        })
+        .await;
+    }
+
     /// Aborts the fill, unless it has readers.
     pub(crate) fn abandon(&self) -> Result<(), Abandoned> {
         let mut inner = self.fill.lock();

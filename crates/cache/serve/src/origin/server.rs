@@ -18,6 +18,8 @@ pub(crate) struct ServerRules {
     pub(crate) is_of_site: bool,
     /// Whether a 4xx may be about one viewer's signature, and says nothing about the resource.
     pub(crate) may_refuse_url: bool,
+    /// Whether a fill goes on waiting for its head after all viewers have left.
+    pub(crate) is_awaited_alone: bool,
     /// Why a response may not be stored, beside the rules for all.
     pub(crate) check_storable: fn(StatusCode, &HeaderMap) -> Result<(), caching::Unstorable>,
 }
@@ -27,6 +29,7 @@ const ORIGIN: ServerRules = ServerRules {
     has_stable_url: true,
     is_of_site: true,
     may_refuse_url: false,
+    is_awaited_alone: true,
     check_storable: |_, _| Ok(()),
 };
 
@@ -35,6 +38,7 @@ const TARGET: ServerRules = ServerRules {
     has_stable_url: false,
     is_of_site: false,
     may_refuse_url: true,
+    is_awaited_alone: false,
     check_storable: caching::redirect::check_storable,
 };
 

@@ -408,3 +408,18 @@ fn target_s_retry_after_reaches_the_viewer() {
         }
     }
 }
+
+#[test]
+fn request_to_a_target_that_hangs_ends_with_its_last_viewer() {
+    for is_anybody_left in [true, false] {
+        let gate = Gate::default();
+        let lab = registry(Reply::new(FILE, "layer").held_at(&gate));
+        let viewers = ["ann", "ann"].map(|name| pull(&lab, "e1", name));
+        viewers[usize::from(is_anybody_left)..].iter().for_each(Viewer::hang_up);
+        lab.run();
+        gate.open();
+        lab.run();
+        assert_eq!(pull(&lab, "e1", "ann").body(), "layer");
+        assert_eq!(downloads(&lab), if is_anybody_left { 1 } else { 2 });
+    }
+}
