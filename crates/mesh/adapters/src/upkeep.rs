@@ -6,8 +6,10 @@
 use std::time::Duration;
 
 use consensus::autopilot::Rules;
+use follow::Members;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use model::Instance;
 use wire::gossip::Facts;
 
 use crate::{Node, flushes, outdated, succession, voters};
@@ -38,10 +40,19 @@ pub fn upkeep(
     ]
 }
 
+/// Whether `instance` runs, and reports no fault of its log.
+fn can_write(node: &Node, instance: Instance) -> bool {
+    let peer = node.neighbours.peers().into_iter().find(|it| it.instance == instance && it.alive);
+    peer.is_some_and(|peer| {
+        node.gossip.heard().get(&peer.name).is_some_and(|it| it.facts.log_fault.is_none())
+    })
+}
+
 async fn publish(node: Node, count: impl Fn(&mut Facts) + Send) {
-    let Node { group, gossip, follow, .. } = node;
+    let Node { group, gossip, follow, .. } = &node;
     let mut facts = Facts::default();
     for round in 0..=u32::MAX {
+        group.give_up_if_hung(|voter| can_write(&node, voter));
         let role = group.role();
         facts.applied = follow.replica.applied();
         facts.votes = role.voter;

@@ -284,6 +284,14 @@ fn refused(directory: &Path, error: sled::Error) -> ConsensusError {
 
 /// Runs one sync at a time for all requests that arrived before it. Ends with the last [`Disk`].
 async fn keep_durable(medium: Medium, files: Arc<Files>, mut requests: mpsc::Receiver<Report>) {
+    let fault = medium.fault();
+    let sync = async || match &medium {
+        Medium::Directory(..) => {
+            let (files, fault) = (files.clone(), fault.clone());
+            medium.blocking(move || files.sync().inspect_err(|error| fault.note_late(error))).await
+        }
+        Medium::Memory(_, memory) => memory.sync().await,
+    };
     let mut failure: Option<(io::ErrorKind, String)> = None;
     while let Some(first) = requests.recv().await {
         let mut waiting = vec![first];
@@ -291,15 +299,16 @@ async fn keep_durable(medium: Medium, files: Arc<Files>, mut requests: mpsc::Rec
             waiting.push(next);
         }
         if failure.is_none() {
-            let files = files.clone();
-            let outcome = match &medium {
-                Medium::Directory(..) => medium.blocking(move || files.sync()).await,
-                Medium::Memory(_, memory) => memory.sync().await,
+            // A sync that was given up keeps the directory locked until it returns.
+            let outcome = tokio::select! {
+                biased;
+                outcome = fault.timed(sync()) => outcome,
+                () = fault.given_up() => Err(io::ErrorKind::TimedOut.into()),
             };
             failure = outcome.err().map(|error| (error.kind(), error.to_string()));
             if let Some((_, reason)) = &failure {
                 tracing::error!(reason, "the log could not be written");
-                medium.fault().set(LogFault::Io);
+                fault.set(LogFault::Io);
             }
         }
         for report in waiting {

@@ -67,6 +67,8 @@ pub struct Group {
 
 struct Inner {
     options: Options,
+    /// The disk, if it is not the directory of `options`.
+    memory: Option<MemoryDisk>,
     ports: Ports,
     session: RwLock<Arc<Session>>,
     journal: Journal,
@@ -96,11 +98,11 @@ impl Group {
         let copied = tokio::task::spawn_blocking(move || disk::full::copy_if_full(&directory));
         let Some(copy) = copied.await.map_err(|_| ConsensusError::Stopped)?? else {
             let disk = Disk::open(&options.directory).await?;
-            return Group::on(disk, options, machine, network).await;
+            return Group::on((disk, None), options, machine, network).await;
         };
         let disk = Disk::in_memory(&options.directory, &copy);
         disk.medium().fault().set(wire::gossip::LogFault::Full);
-        Group::on(disk, options, machine, network).await
+        Group::on((disk, None), options, machine, network).await
     }
 
     /// The same with a disk in memory, which is taken away from its previous user. The directory is
@@ -112,11 +114,11 @@ impl Group {
         network: Arc<dyn Network>,
     ) -> Result<Group, ConsensusError> {
         let disk = Disk::in_memory(&options.directory, memory);
-        Group::on(disk, options, machine, network).await
+        Group::on((disk, Some(memory.clone())), options, machine, network).await
     }
 
     fn on(
-        disk: Arc<Disk>,
+        (disk, memory): (Arc<Disk>, Option<MemoryDisk>),
         options: Options,
         machine: Arc<dyn Machine>,
         network: Arc<dyn Network>,
@@ -126,6 +128,7 @@ impl Group {
             let (session, journal) = Session::begin(disk, &options, &ports, &roles).await?;
             let inner = Inner {
                 options,
+                memory,
                 ports,
                 session: RwLock::new(Arc::new(session)),
                 journal,

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
+use tokio::time::Instant;
 
 use crate::fault::Fault;
 
@@ -27,6 +28,8 @@ pub(crate) struct Content {
     /// The writes to trees since the last sync, oldest first: tree, key and former value.
     unsynced: Vec<(&'static str, Vec<u8>, Option<Bytes>)>,
     sync_time: Duration,
+    /// Until then no sync returns.
+    hangs_until: Option<Instant>,
 }
 
 impl Content {
@@ -68,6 +71,11 @@ impl MemoryDisk {
         self.lock().sync_time = time;
     }
 
+    /// Lets no sync return for so long.
+    pub fn hang(&self, time: Duration) {
+        self.lock().hangs_until = Some(Instant::now() + time);
+    }
+
     /// An independent disk with the same content.
     pub fn copy(&self) -> MemoryDisk {
         self.lock().clone().into()
@@ -97,6 +105,10 @@ impl Memory {
     /// Makes all earlier writes durable.
     pub(crate) async fn sync(&self) -> io::Result<()> {
         let (writes, time) = self.access(|content| (content.unsynced.len(), content.sync_time))?;
+        let hangs_until = self.disk.lock().hangs_until;
+        if let Some(end) = hangs_until.filter(|it| *it > Instant::now()) {
+            tokio::time::sleep_until(end).await;
+        }
         if !time.is_zero() {
             tokio::time::sleep(time).await;
         }

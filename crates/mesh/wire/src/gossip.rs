@@ -122,6 +122,9 @@ pub enum LogFault {
     /// There is no space; the node continues by itself when there is.
     #[error("the disk under its log is full: free some space, and it continues by itself")]
     Full,
+    /// A write takes seconds, or does not return; the node continues by itself when it does.
+    #[error("the disk under its log hangs: check that disk, and it continues by itself")]
+    Hung,
     /// Reading or writing failed for another reason.
     #[error("it cannot write its log: check the disk, then restart the node")]
     Io,
@@ -135,6 +138,7 @@ impl LogFault {
     pub const fn as_str(self) -> &'static str {
         match self {
             LogFault::Full => "disk_full",
+            LogFault::Hung => "disk_hangs",
             LogFault::Io => "io_error",
             LogFault::Lost => "lost",
         }
@@ -142,7 +146,7 @@ impl LogFault {
 
     /// The fault with this name. One that only a newer program knows counts as an I/O error.
     pub fn named(name: &str) -> LogFault {
-        let mut known = [LogFault::Full, LogFault::Lost].into_iter();
+        let mut known = [LogFault::Full, LogFault::Hung, LogFault::Lost].into_iter();
         known.find(|fault| fault.as_str() == name).unwrap_or(LogFault::Io)
     }
 }

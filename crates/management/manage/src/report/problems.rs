@@ -49,7 +49,15 @@ impl Session {
         let has_quorum = |leader: &NodeName| {
             dead.len() < live.len() || lease_of(leader).is_some_and(|it| it <= self.state().lease())
         };
+        let facts = self.process.facts();
+        let has_fault =
+            |name: &NodeName| facts.get(name).is_some_and(|it| it.0.log_fault.is_some());
+        let faulty =
+            Vec::from_iter(live.iter().filter(|it| has_fault(&it.name)).map(|it| it.name.as_str()));
         let cause = match dead.len() {
+            _ if !faulty.is_empty() => {
+                format!("the log waits for the disk of {}", faulty.join(", "))
+            }
             _ if leader(&peers).is_some_and(|it| has_quorum(&it)) => {
                 format!("node {} has no lease", self.me.name)
             }
@@ -75,7 +83,7 @@ impl Session {
         let lost = self.process.facts().into_iter().filter(|(name, (facts, is_alive))| {
             // Gossip is some seconds old, and a node that has just started has had no lease yet.
             let is_lost = facts.lease.is_some_and(|age| age > 2 * state.lease());
-            *is_alive && is_lost && state.member(name).is_some()
+            *is_alive && is_lost && facts.log_fault.is_none() && state.member(name).is_some()
         });
         let trouble = |(name, _)| {
             let what = format!("node {name} has no lease: check its network to the voters");

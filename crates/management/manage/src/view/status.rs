@@ -155,7 +155,8 @@ pub struct NodeStatus {
     /// Whether no new viewers are sent to it.
     #[serde(default)]
     pub draining: bool,
-    /// Why it does not write its log, and so does not vote: `disk_full`, `io_error` or `lost`.
+    /// Why it does not write its log, and so does not vote: `disk_full`, `disk_hangs`, `io_error` or
+    /// `lost`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_fault: Option<String>,
 }

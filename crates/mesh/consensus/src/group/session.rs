@@ -1,4 +1,4 @@
-//! One run of openraft on one opened log. A group begins a new session after its disk was full.
+//! One run of openraft on one opened log. A group begins a new session after a fault of its disk.
 
 use std::io;
 use std::sync::atomic::AtomicU64;

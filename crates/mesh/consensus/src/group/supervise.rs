@@ -1,6 +1,6 @@
-//! Watches the log of a group: after a fault the node stops voting, and after a full disk it
-//! reopens the log as soon as there is space. It also reopens one whose file is mostly unused,
-//! which shrinks it.
+//! Watches the log of a group: after a fault the node stops voting, and after a full or hanging disk
+//! it reopens the log as soon as that can be written. It also reopens one whose file is mostly
+//! unused, which shrinks it.
 //!
 //! Other I/O errors need an operator: the kernel may show data that it failed to write, so reading
 //! the log again proves nothing.
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use model::Instance;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::Fatal;
 use wire::gossip::LogFault;
@@ -18,6 +19,8 @@ use super::{Group, Options};
 use crate::disk::identity::Claim;
 use crate::disk::{self, Disk};
 use crate::error::ConsensusError;
+use crate::medium::Medium;
+use crate::memory::Memory;
 
 /// The pause between two attempts to reopen the log.
 const RETRY: Duration = Duration::from_secs(2);
@@ -30,7 +33,22 @@ const CHECK_SPACE: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs
 impl Group {
     /// Why this node does not write its log now, if it does not.
     pub fn fault(&self) -> Option<LogFault> {
-        self.session().fault.get()
+        let fault = &self.session().fault;
+        fault.get().or(fault.is_slow().then_some(LogFault::Hung))
+    }
+
+    /// Stops voting and leading if a write has been pending for seconds, and the other voters can go
+    /// on alone. `can_write` says which of them run and report no fault.
+    pub fn give_up_if_hung(&self, can_write: impl Fn(Instance) -> bool) {
+        let fault = &self.session().fault;
+        if fault.get().is_some() || !fault.hangs() {
+            return;
+        }
+        let voters = self.role().voters;
+        let others = voters.iter().filter(|it| **it != self.me() && can_write(**it)).count();
+        if !voters.contains(&self.me()) || 2 * others > voters.len() {
+            fault.set(LogFault::Hung);
+        }
     }
 
     /// Waits until the log is lost: the node needs a new id, and a restart finds that out.
@@ -59,12 +77,17 @@ impl Group {
             let directory = self.inner.options.directory.display();
             tracing::error!(%directory, "this node stops voting: {fault}");
             self.close(&session).await;
-            if fault == LogFault::Full {
+            // The write that hangs may still fail.
+            while fault == LogFault::Hung && session.directory_in_use.strong_count() > 0 {
+                tokio::time::sleep(RETRY).await;
+            }
+            fault = session.fault.set(fault);
+            if matches!(fault, LogFault::Full | LogFault::Hung) {
                 let Err(error) = self.reopen_when_free().await else {
-                    tracing::warn!(%directory, "the disk has space again: the log is written");
+                    tracing::warn!(%directory, "the disk works again: the log is written");
                     continue;
                 };
-                tracing::error!(%error, "the log does not open after the disk was full");
+                tracing::error!(%error, "the log does not open again");
                 fault = LogFault::Lost;
             }
             self.inner.is_lost.send_replace(fault == LogFault::Lost);
@@ -82,10 +105,12 @@ impl Group {
         loop {
             tokio::time::sleep(RETRY).await;
             let directory = self.inner.options.directory.clone();
-            let probed =
-                tokio::task::spawn_blocking(move || disk::full::probe(&directory, PROBE_BYTES))
-                    .await;
-            if !matches!(probed, Ok(Ok(()))) {
+            let probe = move || disk::full::probe(&directory, PROBE_BYTES);
+            let probed = match &self.inner.memory {
+                Some(memory) => Memory::open(memory).sync().await,
+                None => Medium::from(&*self.inner.options.directory).blocking(probe).await,
+            };
+            if probed.is_err() {
                 continue;
             }
             match self.reopen().await {
@@ -98,7 +123,10 @@ impl Group {
     async fn reopen(&self) -> Result<(), ConsensusError> {
         let inner = &self.inner;
         let options = Options { claim: Claim::Used, ..inner.options.clone() };
-        let disk = Disk::open(&options.directory).await?;
+        let disk = match &inner.memory {
+            Some(memory) => Disk::in_memory(&options.directory, memory),
+            None => Disk::open(&options.directory).await?,
+        };
         let (session, journal) = Session::begin(disk, &options, &inner.ports, &inner.roles).await?;
         let session = Arc::new(session);
         *inner.session.write() = session.clone();
