@@ -1,6 +1,8 @@
 //! Runs one worker process.
 
+use std::ffi::OsStr;
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitStatus, Output, Stdio};
 
@@ -17,11 +19,6 @@ use crate::worker::{self, Arguments, Task};
 
 /// A worker that something else has killed is replaced once.
 const ATTEMPTS: usize = 2;
-/// jemalloc unmaps what is freed at once, so that the limit counts only what is in use.
-const ALLOCATOR_SETTINGS: (&str, &str) = (
-    "_RJEM_MALLOC_CONF",
-    "retain:false,dirty_decay_ms:0,muzzy_decay_ms:0,narenas:1,background_thread:false",
-);
 
 pub(crate) enum RunError {
     OutOfMemory,
@@ -89,7 +86,8 @@ async fn has_seccomp(arguments: Arguments) -> io::Result<bool> {
 async fn spawn(arguments: Arguments, original: &[Bytes]) -> io::Result<Output> {
     // This is the running program, even after an upgrade has replaced its file.
     let mut command = Command::new("/proc/self/exe");
-    command.arg0("shoal").args(arguments.words()).env_clear().envs([ALLOCATOR_SETTINGS]);
+    command.arg0("shoal").args(arguments.words()).env_clear();
+    command.env(OsStr::from_bytes(allocator::EXACT_VARIABLE.to_bytes()), "1");
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true);
     // Spawning blocks until the child has been loaded.
     let mut child = tokio::task::spawn_blocking(move || command.spawn()).await??;
