@@ -340,6 +340,27 @@ def check_unusual_files(node):
     assert opened(get(node, "/phone.jpeg?w=640", **WEBP)).width == 640
 
 
+def estimates():
+    """Each worker gets exactly the memory that it has asked for."""
+
+    def worker(file, transform, *arguments):
+        command = [serve_kit.SHOAL, "--image-worker", transform, *arguments, str(len(file))]
+        environment = {"SHOAL_UNMAP_FREED_MEMORY": "1"}
+        return subprocess.run(
+            command, input=file, stdout=subprocess.PIPE, env=environment, check=True
+        )
+
+    photo = photograph((3840, 3072))
+    for options in [{"subsampling": 2}, {"subsampling": 0}, {"progressive": True}]:
+        publish("/photo.jpeg", photo, **options)
+        file = FILES["/photo.jpeg"]
+        for width in [320, 750, 1920]:
+            transform = f"{width},0,contain,75,webp"
+            for memory in set(worker(file, transform, "inspect", str(1 << 28)).stdout.split()[2:]):
+                result = worker(file, transform, "convert", memory).stdout
+                assert Image.open(io.BytesIO(result)).width == width
+
+
 def assert_original(response, path, reason, control="no-store"):
     assert response.headers["Cache-Status"].endswith(reason), (path, response.headers)
     assert response.content == FILES[path] and response.headers["Cache-Control"] == control

@@ -80,6 +80,11 @@ fn images_are_computed_once_and_no_worker_fails_a_request() {
 }
 
 #[test]
+fn images_fit_the_memory_that_is_estimated_for_them() {
+    run("images", "estimates", &[]);
+}
+
+#[test]
 fn images_neither_grow_nor_lose_anything_unasked() {
     run("images", "losses", &[]);
 }

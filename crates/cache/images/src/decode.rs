@@ -28,6 +28,8 @@ pub(crate) struct Header {
     pub(crate) has_alpha: bool,
     /// What the decoder needs beside the pixels that it returns.
     pub(crate) decoder_bytes: u64,
+    /// What it holds for each pixel of its result if it reduces the sides.
+    pub(crate) scaling_bytes: u64,
 }
 
 impl Header {
@@ -108,6 +110,8 @@ fn jpeg_header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure
         profile: decoder.icc_profile().as_deref().and_then(profile),
         has_alpha: false,
         decoder_bytes: if info.sof.is_progressive() { 2 * coefficients } else { 0 },
+        // A plane of two bytes for each component.
+        scaling_bytes: 2 * u64::from(info.components),
     })
 }
 
@@ -167,6 +171,7 @@ fn png_header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure>
         has_alpha: samples.is_multiple_of(2),
         // Fewer than four samples are copied to get four.
         decoder_bytes: count(size) * (samples % 4),
+        scaling_bytes: 0,
     })
 }
 
@@ -183,6 +188,7 @@ fn webp_header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure
         profile: decoder.icc_profile().ok().flatten().as_deref().and_then(profile),
         has_alpha: decoder.has_alpha(),
         decoder_bytes: 4 * count(size),
+        scaling_bytes: 0,
     })
 }
 

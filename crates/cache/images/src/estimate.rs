@@ -75,12 +75,14 @@ impl fmt::Display for Estimate {
 }
 
 /// The peak while the original is decoded with its sides divided by `divisor`, or resized.
-fn decoding_bytes(Header { geometry, decoder_bytes, has_alpha, .. }: &Header, divisor: u64) -> u64 {
+fn decoding_bytes(header: &Header, divisor: u64) -> u64 {
+    let Header { geometry, decoder_bytes, scaling_bytes, has_alpha, .. } = header;
     let decoded = 4 * count(geometry.stored) / (divisor * divisor);
+    let planes = if divisor > 1 { decoded / 4 * scaling_bytes } else { 0 };
     let premultiplied = if *has_alpha { decoded } else { 0 };
     // The resizer shrinks the height first.
     let intermediate = 4 * u64::from(geometry.stored[0]) / divisor * u64::from(geometry.target[1]);
     let resizing = premultiplied + intermediate + 4 * count(geometry.target);
     let is_resized = geometry.target != geometry.stored;
-    decoded + (*decoder_bytes).max(if is_resized { resizing } else { 0 })
+    decoded + (decoder_bytes + planes).max(if is_resized { resizing } else { 0 })
 }
