@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::{env, fs, io};
 
 use model::limits::images::WORKER_CPU_SECONDS;
-use rustix::process::{Resource, Rlimit, getrlimit, setpriority_process, setrlimit};
+use rustix::process::{
+    DumpableBehavior, Resource, Rlimit, getrlimit, set_dumpable_behavior, setpriority_process,
+    setrlimit,
+};
 use seccompiler::SeccompCmpArgLen::Dword;
 use seccompiler::SeccompCmpOp::{Eq, MaskedEq};
 use seccompiler::{BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
@@ -39,6 +42,8 @@ pub(crate) fn set_limits(memory_bytes: u64) -> io::Result<()> {
     _ = rustix::thread::set_name(c"shoal-image");
     // If the machine runs out of memory, the kernel ends this process and not the node.
     _ = fs::write("/proc/self/oom_score_adj", "1000");
+    // The limit on core dumps does not hold if a program such as apport takes them.
+    set_dumpable_behavior(DumpableBehavior::NotDumpable)?;
     _ = rustix::thread::set_no_new_privs(true);
     for (resource, soft, hard) in [
         // The soft limit sends SIGXCPU, which tells the node why the worker has ended.
