@@ -121,8 +121,11 @@ pub enum TransportError {
     Tls(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The port is taken, or the address is not ours.
     #[error(
-        "cannot listen on udp {address}: see what holds the port with `ss -ulpn`, or set another \
-         listen address"
+        "cannot listen on udp {address}: {}, or set another listen address",
+        match source.kind() {
+            io::ErrorKind::AddrNotAvailable => "wait until this machine has that address",
+            _ => "see what holds the port with `ss -ulpn`",
+        }
     )]
     Listen {
         /// The address.

@@ -144,7 +144,7 @@ pub fn main(long_version: &'static str) -> ExitCode {
                 true => output::json(json!({ "error": message, "code": code })),
                 false => output::error(&anyhow::anyhow!(message)),
             }
-            ExitCode::FAILURE
+            if error.is::<tunnel::Revoked>() { ExitCode::from(3) } else { ExitCode::FAILURE }
         }
     }
 }

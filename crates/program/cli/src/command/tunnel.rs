@@ -29,6 +29,8 @@ Examples:
   shoal tunnel run token.txt --to localhost:3000    on the machine beside the origin
   SHOAL_TUNNEL_TOKEN=… shoal tunnel run --to unix:/run/app.sock";
 
+pub(crate) use connector::Revoked;
+
 /// Reach an origin behind a NAT or a firewall, without an open port.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -47,11 +47,12 @@ pub(super) async fn check(config: &Config) -> anyhow::Result<()> {
 
 fn unavailable(address: SocketAddr, flag: &str) -> impl FnOnce(io::Error) -> anyhow::Error {
     move |error| {
-        let remedy = match error.kind() == ErrorKind::PermissionDenied {
-            true => {
+        let remedy = match error.kind() {
+            ErrorKind::PermissionDenied => {
                 "allow the port with `sudo setcap cap_net_bind_service=+ep \"$(command -v shoal)\"`"
             }
-            false => "free the port",
+            ErrorKind::AddrNotAvailable => "wait until this machine has that address",
+            _ => "free the port",
         };
         let text =
             format!("cannot listen on {address}: {remedy}, or choose another one with {flag}");

@@ -11,12 +11,13 @@ use super::systemd::{self, CONNECTOR, NODE};
 use crate::command::tunnel::{Target, read_token};
 
 const TOKEN_FILE: &str = "/etc/shoal/tunnel.token";
-/// `COMMAND` stands for the connector's command line. It exits with 1 if its token is revoked.
+/// `COMMAND` stands for the connector's command line. It exits with 3 if its token is revoked.
 const UNIT: &str = "\
 [Unit]
 Description=Shoal, a connector
 Wants=network-online.target
 After=network-online.target
+StartLimitIntervalSec=0
 
 [Service]
 Type=exec
@@ -24,7 +25,8 @@ ExecStart=COMMAND
 LoadCredential=token:/etc/shoal/tunnel.token
 User=shoal-tunnel
 Group=shoal-tunnel
-Restart=on-abnormal
+Restart=always
+RestartPreventExitStatus=3
 RestartSec=1
 LimitNOFILE=1048576
 CapabilityBoundingSet=

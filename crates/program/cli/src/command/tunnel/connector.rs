@@ -93,6 +93,11 @@ struct Log {
     last: Mutex<BTreeMap<String, String>>,
 }
 
+/// The connector's token no longer works, so a restart would not help.
+#[derive(Debug, thiserror::Error)]
+#[error("{}: get another one with `shoal tunnel create`", TunnelError::Revoked)]
+pub(crate) struct Revoked;
+
 /// Runs until it is told to stop, or its token is revoked.
 pub(super) async fn run(
     Arguments { token, to, allow, nodes, drain_seconds }: Arguments,
@@ -342,7 +347,7 @@ impl Connector {
             && self.welcomed.is_empty()
             && self.refused_since.get_or_insert_with(Instant::now).elapsed() >= REFUSED_MAX
         {
-            bail!("{error}: get another one with `shoal tunnel create`");
+            bail!(Revoked);
         }
         Ok(had_worked)
     }
