@@ -66,7 +66,8 @@ install_package() {
   # apt reads the file as a user of its own.
   chmod a+rX "$work" "$work/$file"
   # The standard input may be the rest of this script.
-  as_root apt-get install --yes "$work/$file" < /dev/null
+  # A new server's first updates often hold dpkg's lock.
+  as_root apt-get -o DPkg::Lock::Timeout=600 install --yes "$work/$file" < /dev/null
   echo "Installed the package shoal $VERSION. Its service has its flags in /etc/default/shoal."
 }
 
