@@ -88,6 +88,7 @@ fn handshake<S: Socket>(socket: Watched<S>) -> Handshake<Watched<S>, Bytes> {
         .initial_window_size(VIEWER_WINDOW)
         .initial_connection_window_size(VIEWER_CONNECTION_WINDOW)
         .max_concurrent_streams(VIEWER_STREAMS_MAX)
+        .data_frame_budget(intake::FRAME_BUDGET_BYTES)
         .enable_connect_protocol()
         .max_pending_accept_reset_streams(VIEWER_RESETS_MAX)
         .max_local_error_reset_streams(Some(VIEWER_RESETS_MAX))

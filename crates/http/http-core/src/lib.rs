@@ -9,6 +9,7 @@ pub mod framing;
 pub mod chunked;
 pub mod response;
 pub mod body;
+pub mod h2_body;
 pub mod websocket;
 pub mod tls;
 pub mod clock;

@@ -156,9 +156,12 @@ fn is_repeatable(error: &h2::Error) -> bool {
     is_lost || error.reason() == Some(Reason::REFUSED_STREAM)
 }
 
-/// Whether h2 has closed the connection because a head did not end.
+/// Whether h2 has closed the connection because a head did not end. Only its text tells that from a
+/// flood of DATA frames.
 fn is_head_flood(error: &h2::Error) -> bool {
-    error.is_library() && error.reason() == Some(Reason::ENHANCE_YOUR_CALM)
+    error.is_library()
+        && error.reason() == Some(Reason::ENHANCE_YOUR_CALM)
+        && !error.to_string().contains("too_many_data_frames")
 }
 
 /// The task that sends the body of a request, and stops when this is dropped.
@@ -300,44 +303,27 @@ fn receive(incoming: RecvStream, held: Held) -> BodyStream {
     if incoming.is_end_stream() {
         return stream::empty().boxed();
     }
-    stream::unfold(Some((incoming, held)), |state| async move {
+    stream::unfold(Some((held.seat.bodies().add(incoming), held)), |state| async move {
         let (mut incoming, held) = state?;
         let (address, wait) = (&held.lane.address, held.wait);
         let broken = |reason: String| Some((Err(BodyError::Broken(reason)), None));
-        let mut piece = time::timeout_at(wait.due(), next(&mut incoming)).await;
+        let mut piece = time::timeout_at(wait.due(), incoming.next()).await;
         // With gRPC, the origin may have nothing to say as long as the viewer speaks.
         while piece.is_err() && held.upload.has_moved() && !wait.is_over() {
-            piece = time::timeout_at(wait.due(), next(&mut incoming)).await;
+            piece = time::timeout_at(wait.due(), incoming.next()).await;
         }
         match piece {
             Err(_) => {
                 held.seat.retire();
                 broken(format!("{address} {}", wait.complaint()))
             }
-            Ok(None) => None,
-            Ok(Some(Err(error))) => broken(format!("{address} broke it off: {}", chain(&error))),
-            Ok(Some(Ok(Chunk::Trailers(fields)))) => Some((Ok(Chunk::Trailers(fields)), None)),
-            Ok(Some(Ok(data))) => Some((Ok(data), Some((incoming, held)))),
+            Ok(Ok(None)) => None,
+            Ok(Err(error)) => broken(format!("{address} broke it off: {}", chain(&error))),
+            Ok(Ok(Some(Chunk::Trailers(fields)))) => Some((Ok(Chunk::Trailers(fields)), None)),
+            Ok(Ok(Some(data))) => Some((Ok(data), Some((incoming, held)))),
         }
     })
     .boxed()
-}
-
-/// The next piece of a body, whose place in the windows is free again.
-async fn next(incoming: &mut RecvStream) -> Option<Result<Chunk, h2::Error>> {
-    while let Some(data) = incoming.data().await {
-        match data {
-            // A frame without data may only say that the body is over.
-            Ok(data) if data.is_empty() => {}
-            Ok(data) => {
-                // Fails only if more is released than there was.
-                let _ = incoming.flow_control().release_capacity(data.len());
-                return Some(Ok(Chunk::Data(data)));
-            }
-            Err(error) => return Some(Err(error)),
-        }
-    }
-    incoming.trailers().await.map(|fields| fields.map(Chunk::Trailers)).transpose()
 }
 
 fn length(headers: &HeaderMap) -> Option<u64> {

@@ -227,6 +227,10 @@ impl<'a, S: Socket> Connection<'a, S> {
         }
         if accepted.is_pending() {
             self.pulse.outflow.heads.note_idle();
+            if self.pulse.intake.must_join() {
+                self.pulse.intake.join_frames();
+                self.alarm.ring();
+            }
         }
         accepted
     }

@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use bytes::{BufMut, BytesMut};
 use http::uri::PathAndQuery;
+use http_core::h2_body::SMALL_FRAME_BYTES;
 use model::limits::URL_BYTES_MAX;
 use model::limits::streams::CONTROL_FRAME_BYTES_MAX;
 
@@ -22,6 +23,8 @@ use crate::priority::{Priority, Update};
 pub(super) const HEADER: usize = 9;
 /// Bytes of the largest payload: we leave SETTINGS_MAX_FRAME_SIZE at its default.
 pub(super) const PAYLOAD_MAX: usize = 16 * 1024;
+const DATA: u8 = 0x0;
+const PADDING_BYTES_MAX: usize = 256;
 pub(super) const HEADERS: u8 = 0x1;
 const PRIORITY_FRAME: u8 = 0x2;
 const RST_STREAM: u8 = 0x3;
@@ -47,6 +50,8 @@ pub(crate) struct Frames {
     pub(crate) updates: Vec<(u32, Update)>,
     /// The streams that the viewer has reset since these were last taken.
     pub(crate) resets: Vec<u32>,
+    /// The DATA frames since then whose content may be small.
+    pub(crate) small_frames: u32,
 }
 
 impl Frames {
@@ -60,6 +65,7 @@ impl Frames {
             path,
             updates: Vec::new(),
             resets: Vec::new(),
+            small_frames: 0,
         };
         frames.release(aliases);
         frames
@@ -111,6 +117,9 @@ impl Frames {
             }
             if rest[3] == RST_STREAM {
                 self.resets.extend(stream_at(rest, HEADER - 4));
+            }
+            if rest[3] == DATA && end < HEADER + SMALL_FRAME_BYTES + PADDING_BYTES_MAX {
+                self.small_frames += 1;
             }
             self.skip = end;
         }

@@ -6,7 +6,6 @@
 use std::mem;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
 use h2::RecvStream;
 use h2::ext::Protocol;
@@ -15,6 +14,7 @@ use http::request::Parts;
 use http::{HeaderMap, Method, Version};
 use http_core::fields;
 use http_core::flaw::Flaw;
+use http_core::h2_body::IncomingBody;
 use model::fields::{HeadSize, RequestHeaders};
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use ports::{Body, BodyError, BodyStream, Chunk, Interim};
@@ -45,7 +45,7 @@ pub(crate) fn request(
     };
     let target = asked(&head, &pulse.aliases)?;
     let (method, body, websocket) = match is_for_websocket {
-        true => (Method::GET, Body::Empty, Some(tunnelled(body))),
+        true => (Method::GET, Body::Empty, Some(tunnelled(pulse.intake.bodies.add(body)))),
         false => (head.method, incoming_body(&headers, body, pulse), None),
     };
     if headers.contains_key(EXPECT) {
@@ -106,7 +106,7 @@ fn incoming_body(headers: &HeaderMap, body: RecvStream, pulse: &Pulse) -> Body {
     if body.is_end_stream() {
         return Body::Empty;
     }
-    let stream = incoming_stream(body, pulse.stall, pulse.intake.begin());
+    let stream = incoming_stream(pulse.intake.bodies.add(body), pulse.stall, pulse.intake.begin());
     Body::Stream { bytes: announced(headers), stream }
 }
 
@@ -119,14 +119,14 @@ fn announced(headers: &HeaderMap) -> Option<u64> {
     }
 }
 
-fn incoming_stream(body: RecvStream, stall: Duration, reading: Reading) -> BodyStream {
+fn incoming_stream(body: IncomingBody, stall: Duration, reading: Reading) -> BodyStream {
     stream::unfold(Some((body, Pace::default(), reading)), move |state| async move {
         let (mut body, mut pace, mut reading) = state?;
         let broken = |reason: String| Some((Err(BodyError::Broken(reason)), None));
         // Most pieces have arrived already, and need neither the clock nor a timer.
-        let next = match piece(&mut body).now_or_never() {
+        let next = match body.next().now_or_never() {
             Some(next) => Ok(next),
-            None => time::timeout_at(pace.due(stall), piece(&mut body)).await,
+            None => time::timeout_at(pace.due(stall), body.next()).await,
         };
         match next {
             Err(_) => broken("the viewer sent too little for too long".into()),
@@ -137,33 +137,24 @@ fn incoming_stream(body: RecvStream, stall: Duration, reading: Reading) -> BodyS
                 reading.note(data.len());
                 Some((Ok(Chunk::Data(data)), Some((body, pace, reading))))
             }
-            Ok(Ok(Some(Chunk::Trailers(trailers)))) => Some((Ok(Chunk::Trailers(trailers)), None)),
+            Ok(Ok(Some(Chunk::Trailers(mut trailers)))) => {
+                fields::clean_trailers(&mut trailers);
+                Some((Ok(Chunk::Trailers(trailers)), None))
+            }
         }
     })
     .boxed()
 }
 
 /// What the viewer sends through a WebSocket, which may be quiet for as long as its origin allows.
-fn tunnelled(body: RecvStream) -> BodyStream {
+fn tunnelled(body: IncomingBody) -> BodyStream {
     stream::unfold(Some(body), |body| async {
         let mut body = body?;
-        match piece(&mut body).await {
+        match body.next().await {
             Ok(Some(Chunk::Data(data))) => Some((Ok(Chunk::Data(data)), Some(body))),
             Ok(Some(Chunk::Trailers(_)) | None) => None,
             Err(error) => Some((Err(BodyError::Broken(format!("the viewer left: {error}"))), None)),
         }
     })
     .boxed()
-}
-
-/// Reads the next piece, and gives its part of the window back to the viewer.
-async fn piece(body: &mut RecvStream) -> Result<Option<Chunk>, h2::Error> {
-    if let Some(data) = body.data().await.transpose()? {
-        body.flow_control().release_capacity(Bytes::len(&data))?;
-        return Ok(Some(Chunk::Data(data)));
-    }
-    Ok(body.trailers().await?.map(|mut trailers| {
-        fields::clean_trailers(&mut trailers);
-        Chunk::Trailers(trailers)
-    }))
 }

@@ -8,19 +8,42 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
+use http_core::h2_body::{Bodies, SMALL_FRAME_BYTES};
 use model::limits::UNREAD_BODY_BYTES_MAX;
 use model::limits::streams::{VIEWER_UPLOAD_WINDOW, VIEWER_WINDOW};
+
+/// Small frames after which nothing more is read until they are joined.
+const SMALL_FRAMES_MAX: u32 = 512;
+/// What h2 may hold of small frames: those, and the many more of the read that has passed the limit.
+pub(crate) const FRAME_BUDGET_BYTES: usize = 16 * SMALL_FRAMES_MAX as usize * SMALL_FRAME_BYTES;
 
 /// The uploads on one connection.
 #[derive(Default)]
 pub(crate) struct Intake {
     large_ones_read: AtomicU32,
+    pub(crate) bodies: Bodies,
+    /// The small DATA frames since those of the bodies were last joined.
+    small_frames: AtomicU32,
 }
 
 impl Intake {
     /// The receive window of each stream, in bytes.
     pub(crate) fn window(&self) -> u32 {
         if self.large_ones_read.load(Relaxed) == 0 { VIEWER_WINDOW } else { VIEWER_UPLOAD_WINDOW }
+    }
+
+    pub(crate) fn note_small_frames(&self, count: u32) {
+        self.small_frames.store(self.small_frames.load(Relaxed) + count, Relaxed);
+    }
+
+    /// Whether frames must be joined before more are read.
+    pub(crate) fn must_join(&self) -> bool {
+        self.small_frames.load(Relaxed) >= SMALL_FRAMES_MAX
+    }
+
+    pub(crate) fn join_frames(&self) {
+        self.bodies.join_frames();
+        self.small_frames.store(0, Relaxed);
     }
 
     /// Registers the reader of a body.

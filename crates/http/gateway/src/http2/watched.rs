@@ -83,6 +83,7 @@ impl<S: Socket> Watched<S> {
 }
 
 fn pass_updates(frames: &mut Frames, pulse: &Pulse) {
+    pulse.intake.note_small_frames(std::mem::take(&mut frames.small_frames));
     for (stream, update) in std::mem::take(&mut frames.updates) {
         pulse.outflow.scheduler.update(stream.into(), update);
     }
@@ -101,7 +102,8 @@ impl<S: Socket> AsyncRead for Watched<S> {
         let before = buffer.filled().len();
         while frames.ready.is_empty() {
             readable.set(cx);
-            if !readable.has_rung() {
+            // The connection joins frames once h2 waits, and then polls it again.
+            if pulse.intake.must_join() || !readable.has_rung() {
                 return Poll::Pending;
             }
             let read = ready!(Pin::new(&mut *stream).poll_read(&mut readable.context(), buffer));

@@ -446,3 +446,57 @@ async fn cancelled_requests_of_a_stalled_viewer_leave_room_for_its_next_ones() {
         }
     }
 }
+
+/// As a gRPC client sends them while its origin pauses.
+#[tokio::test]
+async fn small_frames_that_fill_the_windows_of_unread_bodies_are_no_flood() {
+    let gate = CancellationToken::new();
+    let opened = gate.clone();
+    let server = open(Limits::default(), move |request: Request| {
+        let opened = opened.clone();
+        async move {
+            if request.method == Method::POST {
+                opened.cancelled().await;
+            }
+            let pieces = request.body.into_stream().map(|piece| match piece.unwrap() {
+                Chunk::Data(data) => data.to_vec(),
+                Chunk::Trailers(_) => Vec::new(),
+            });
+            let expected = Vec::from_iter((0..12_000_u32).flat_map(|it| [it as u8; 5]));
+            text((pieces.concat().await == expected).to_string())
+        }
+    });
+    let mut raw = Raw::open(&server).await;
+    // The window of the connection.
+    raw.next_of(Kind::WindowUpdate).await.unwrap();
+    let post = [&[0x83], &GET[1..]].concat();
+    let mut bytes = Vec::new();
+    for stream in [1, 3, 5, 7] {
+        bytes.extend(frame(Kind::Headers, END_HEADERS, stream, &post));
+        bytes.extend((0..12_000_u32).flat_map(|it| frame(Kind::Data, 0, stream, &[it as u8; 5])));
+        bytes.extend(frame(Kind::Data, END_STREAM, stream, &[]));
+    }
+    assert!(raw.send(&bytes).await);
+    raw.is_answered(9).await;
+    gate.cancel();
+    let mut whole = 0;
+    while whole < 4 {
+        let seen = raw.next_of(Kind::Data).await.unwrap();
+        assert_eq!(seen.payload == b"true", seen.stream != 9);
+        whole += usize::from(seen.stream != 9);
+    }
+}
+
+/// CVE-2019-9518.
+#[tokio::test]
+async fn a_flood_of_empty_frames_ends_the_connection() {
+    let server = open(Limits::default(), |request: Request| async move {
+        request.body.into_stream().count().await;
+        text("served")
+    });
+    let mut raw = Raw::open(&server).await;
+    raw.send(&frame(Kind::Headers, END_HEADERS, 1, &[&[0x83], &GET[1..]].concat())).await;
+    raw.send(&frame(Kind::Data, 0, 1, &[]).repeat(2_000)).await;
+    let enhance_your_calm = 11;
+    assert!(raw.farewell().await.is_none_or(|code| code == enhance_your_calm));
+}

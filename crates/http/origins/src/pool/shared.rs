@@ -5,13 +5,16 @@
 //! no further requests; those in progress may end. A request that authenticates its connection
 //! never gets one that others use.
 
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use h2::client::SendRequest;
+use http_core::h2_body::Bodies;
 use model::Host;
 use model::limits::origins::{
     ORIGIN_CONNECTION_WINDOW, ORIGIN_STREAM_WINDOW, ORIGIN_STREAMS_MAX, RESPONSE_HEADER_BYTES_MAX,
@@ -45,6 +48,7 @@ struct SharedLink {
     owner: Owner,
     validity: dial::Validity,
     sender: SendRequest<Bytes>,
+    bodies: Arc<Bodies>,
     /// Requests in progress.
     seats: AtomicUsize,
     /// Until when it is kept without any.
@@ -143,6 +147,10 @@ impl Seat {
         self.link.sender.clone()
     }
 
+    pub(crate) fn bodies(&self) -> &Bodies {
+        &self.link.bodies
+    }
+
     /// Lets no further requests use the connection.
     pub(crate) fn retire(&self) {
         self.link.is_closing.store(true, SeqCst);
@@ -163,7 +171,7 @@ async fn open(
     timeouts: Timeouts,
 ) -> Result<SharedLink, OriginError> {
     let (stream, validity) = dial::open(lane, host, timeouts.connection).await?;
-    let (sender, connection) = h2::client::Builder::new()
+    let (sender, mut connection) = h2::client::Builder::new()
         .enable_push(false)
         .initial_window_size(ORIGIN_STREAM_WINDOW)
         .initial_connection_window_size(ORIGIN_CONNECTION_WINDOW)
@@ -173,7 +181,13 @@ async fn open(
         .await
         .map_err(|error| OriginError::Unreachable(format!("{}: {error}", lane.address)))?;
     let address = lane.address.clone();
+    let bodies = Arc::<Bodies>::default();
+    let unread = bodies.clone();
     let driver = tokio::spawn(async move {
+        let connection = poll_fn(|cx| {
+            unread.join_frames();
+            connection.poll_unpin(cx)
+        });
         if let Err(error) = connection.await {
             tracing::debug!(%address, %error, "origin connection ended");
         }
@@ -183,6 +197,7 @@ async fn open(
         owner,
         validity,
         sender,
+        bodies,
         seats: AtomicUsize::new(0),
         keep_until: Mutex::new(Instant::now() + timeouts.keepalive),
         is_closing: AtomicBool::new(owner == Owner::Nobody),

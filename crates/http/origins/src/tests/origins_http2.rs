@@ -268,3 +268,35 @@ async fn response_head_at_the_limit_is_taken_and_a_larger_one_is_named() {
         assert!(matches!(error, None | Some(OriginError::LargeHead(_))), "{error:?}");
     }
 }
+
+#[tokio::test]
+async fn small_and_empty_frames_of_unread_responses_are_no_flood() {
+    const MESSAGES: usize = 12_000;
+    let (sent, mut all_sent) = mpsc::unbounded_channel();
+    let stage = over_http2(move |_, (_, mut respond)| {
+        let sent = sent.clone();
+        async move {
+            let mut stream = respond.send_response(http::Response::new(()), false).unwrap();
+            for number in 0..MESSAGES {
+                stream.send_data(Bytes::from_static(b"12345"), false).unwrap();
+                if number % 100 == 0 {
+                    tokio::task::yield_now().await;
+                }
+            }
+            stream.send_data(Bytes::new(), false).unwrap();
+            stream.send_data(Bytes::new(), true).unwrap();
+            sent.send(()).unwrap();
+        }
+    })
+    .await;
+    let outbound = Outbound::new();
+    let mut unread = Vec::new();
+    for _ in 0..8 {
+        unread.push(ask(&outbound, &stage, Body::Empty).await.unwrap());
+        all_sent.recv().await.unwrap();
+    }
+    for answer in unread {
+        assert_eq!(content(answer).await, ("12345".repeat(MESSAGES), None, None));
+    }
+    assert_eq!(stage.connections.load(SeqCst), 1);
+}
