@@ -76,8 +76,11 @@ impl<'a> Mount<'a> {
             Path::new(path).strip_prefix(self.root.replace(r"\134", r"\")).ok().filter(|_| matches)
         });
         let Some(own) = own else { return Vec::new() };
-        let name = if self.is_v2 { "memory.max" } else { "memory.limit_in_bytes" };
-        let limits = own.ancestors().map(|cgroup| self.point.join(cgroup).join(name));
+        let names: &[&str] =
+            if self.is_v2 { &["memory.max", "memory.high"] } else { &["memory.limit_in_bytes"] };
+        let limits = own
+            .ancestors()
+            .flat_map(|cgroup| names.iter().map(move |name| self.point.join(cgroup).join(name)));
         // Version 1 also tells the limits of ancestors that a container cannot see.
         limits.chain((!self.is_v2).then(|| self.point.join(own).join("memory.stat"))).collect()
     }
@@ -114,6 +117,8 @@ mod tests {
         ];
         assert_eq!(limit("0::/a/b/c\n", V2, &files), Some(200));
         assert_eq!(limit("0::/\n", V2, &[("/cg/memory.max", "64\n")]), Some(64));
+        let files = [("/cg/memory.max", "64\n"), ("/cg/memory.high", "32\n")];
+        assert_eq!(limit("0::/\n", V2, &files), Some(32));
     }
 
     #[test]
