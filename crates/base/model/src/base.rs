@@ -15,4 +15,5 @@ pub mod size;
 pub mod listen;
 pub mod moment;
 pub mod sort;
+pub mod transit;
 pub mod test_switches;

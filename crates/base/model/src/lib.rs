@@ -16,7 +16,7 @@ mod config;
 
 pub use base::{
     bounded, date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent,
-    redact, rollout_id, size, sort, test_switches, wildcard,
+    redact, rollout_id, size, sort, test_switches, transit, wildcard,
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{

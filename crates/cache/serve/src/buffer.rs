@@ -22,6 +22,7 @@ use std::task::Waker;
 
 use caching::Storability;
 use model::object::Head;
+use model::transit::Reservation;
 use model::{CacheKey, LogPosition, Moment, RequestHeaders, Tags};
 use parking_lot::{Mutex, MutexGuard};
 use ports::BodyError;
@@ -146,6 +147,8 @@ struct Inner {
     next_reader: u64,
     takes_readers: bool,
     writer: Option<Waker>,
+    /// For what waits for the slowest reader.
+    window: Reservation,
 }
 
 #[derive(Debug, Default)]

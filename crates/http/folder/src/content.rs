@@ -10,13 +10,12 @@ use std::os::unix::fs::FileExt;
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 
-use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::stamp::Stamp;
 
 /// Bytes of one read.
-const CHUNK_BYTES: u64 = 256 << 10;
+pub(crate) const CHUNK_BYTES: u64 = 256 << 10;
 /// A file that takes longer to read is identified by its [`Stamp`], so that its viewer does not time
 /// out. Up to [`ALWAYS_HASHED_BYTES`], all nodes must agree, however busy they are.
 const HASHING_MAX: Duration = Duration::from_secs(10);
@@ -70,7 +69,7 @@ impl Content {
     }
 
     /// Some of the bytes from `start` to `end`. Blocks, and fails if the file has been overwritten.
-    pub(crate) fn read(&mut self, start: u64, end: u64) -> io::Result<Bytes> {
+    pub(crate) fn read(&mut self, start: u64, end: u64) -> io::Result<Vec<u8>> {
         let mut chunk = vec![0; CHUNK_BYTES.min(end - start) as usize];
         self.file.read_exact_at(&mut chunk, start)?;
         let now = Stamp::of(&self.file.metadata()?);
@@ -78,7 +77,7 @@ impl Content {
             return Err(io::Error::other("the file has changed"));
         }
         self.stamp = now;
-        Ok(chunk.into())
+        Ok(chunk)
     }
 
     fn has_same_bytes(&self, now: Stamp) -> bool {

@@ -14,9 +14,11 @@ use http_body_util::StreamBody;
 use http_body_util::combinators::UnsyncBoxBody;
 use hyper::body::Frame;
 use model::Path;
+use model::transit::{Reservation, SMALL_BYTES};
 use offload::Pool;
+use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
-use crate::content::Content;
+use crate::content::{CHUNK_BYTES, Content};
 
 pub(crate) type Body = UnsyncBoxBody<Bytes, io::Error>;
 
@@ -84,19 +86,53 @@ fn body(mut content: Content, mut bytes: Range<u64>, threads: Arc<Pool>) -> io::
     if bytes.is_empty() {
         return Ok(Body::default());
     }
-    let first = content.read(bytes.start, bytes.end)?;
-    bytes.start += first.len() as u64;
-    let next = |(mut content, bytes, threads): (Content, Range<u64>, Arc<Pool>)| async move {
-        if bytes.is_empty() {
-            return Ok(None);
+    let reservation = Arc::new(AsyncMutex::new(Reservation::default()));
+    let first = read(
+        &mut content,
+        &mut bytes,
+        reservation.clone().try_lock_owned().map_err(io::Error::other)?,
+    )?;
+    let next = move |(mut content, mut bytes): (Content, Range<u64>)| {
+        let (reservation, threads) = (reservation.clone(), threads.clone());
+        async move {
+            if bytes.is_empty() {
+                return Ok(None);
+            }
+            let reservation = reservation.lock_owned().await;
+            let read =
+                move || Ok(Some((read(&mut content, &mut bytes, reservation)?, (content, bytes))));
+            threads.call(read).await?
         }
-        let read = move || content.read(bytes.start, bytes.end).map(|chunk| (chunk, content));
-        let (chunk, content) = threads.call(read).await??;
-        let rest = bytes.start + chunk.len() as u64..bytes.end;
-        Ok(Some((Frame::data(chunk), (content, rest, threads))))
     };
-    let rest = stream::try_unfold((content, bytes, threads), next);
-    Ok(Body::new(StreamBody::new(stream::iter([Ok(Frame::data(first))]).chain(rest))))
+    let rest = stream::try_unfold((content, bytes), next);
+    Ok(Body::new(StreamBody::new(stream::iter([Ok(first)]).chain(rest))))
+}
+
+/// It keeps the body's reservation locked, so that the next one is read when hyper has written it.
+struct Chunk {
+    bytes: Vec<u8>,
+    _reservation: OwnedMutexGuard<Reservation>,
+}
+
+impl AsRef<[u8]> for Chunk {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// Takes a chunk from the start of `left`: a large one if the budget has room for it.
+fn read(
+    content: &mut Content,
+    left: &mut Range<u64>,
+    mut reservation: OwnedMutexGuard<Reservation>,
+) -> io::Result<Frame<Bytes>> {
+    let wanted = (left.end - left.start).min(CHUNK_BYTES);
+    let is_granted = wanted as usize <= SMALL_BYTES.max(reservation.bytes())
+        || reservation.resize(wanted as usize);
+    let bytes = content
+        .read(left.start, left.start + if is_granted { wanted } else { SMALL_BYTES as u64 })?;
+    left.start += bytes.len() as u64;
+    Ok(Frame::data(Bytes::from_owner(Chunk { bytes, _reservation: reservation })))
 }
 
 pub(crate) fn content_type(path: &Path) -> HeaderValue {

@@ -17,6 +17,7 @@ use model::Path;
 use model::fields::folder::{AUTHENTICATED, DEFAULT_CACHE_CONTROL, REFUSED, TARGET};
 use model::fields::remove_where;
 use model::fields::stored::OWN_CACHE_CONTROL;
+use model::transit::{self, SMALL_BYTES};
 use offload::Pool;
 use tokio::io::{DuplexStream, duplex};
 use tokio_util::sync::CancellationToken;
@@ -62,7 +63,8 @@ impl Server {
         self: Arc<Server>,
         is_allowed: Box<dyn Fn() -> bool + Send>,
     ) -> DuplexStream {
-        let (client, stream) = duplex(BUFFER_BYTES);
+        let (client, stream) =
+            duplex(if transit::is_used_up() { SMALL_BYTES } else { BUFFER_BYTES });
         let closed = self.closed.clone();
         // An error closes the connection, so that caches serve what they have.
         let service = service_fn(move |request: Request<Incoming>| {
@@ -75,7 +77,9 @@ impl Server {
             async move { threads.call(respond).await? }
         });
         let mut http = http1::Builder::new();
-        let connection = http.max_headers(256).serve_connection(TokioIo::new(stream), service);
+        // Without `writev`, hyper would copy chunks into a buffer of its own.
+        let connection =
+            http.writev(true).max_headers(256).serve_connection(TokioIo::new(stream), service);
         tokio::spawn(async move {
             let mut connection = pin!(connection);
             if closed.run_until_cancelled(connection.as_mut()).await.is_none() {

@@ -5,11 +5,20 @@
 //! request does not touch the runtime's timers.
 
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use model::limits::PACE_BYTES_PER_SECOND_MIN;
+use model::transit::{self, Reservation};
 use tokio::time::{Instant, Sleep, sleep_until};
+
+/// How long a viewer reads nothing before it counts as paused.
+const PAUSE: Duration = Duration::from_secs(1);
+/// A viewer that has gone on after a pause may take so many times as long. TCP shows the progress of a
+/// slow one only every few seconds.
+const RESUMED_FACTOR: u32 = 10;
+/// About what a paused viewer holds in the small buffers of all stages.
+const PAUSED_BYTES: usize = 4 * transit::SMALL_BYTES;
 
 /// The timer of a connection.
 pub(crate) struct Clock(Pin<Box<Sleep>>);
@@ -42,6 +51,10 @@ pub(crate) struct Pace {
     waited: Duration,
     waiting_since: Option<Instant>,
     bytes: u64,
+    /// Set once the viewer has paused.
+    paused: Option<Reservation>,
+    /// Whether it has ever gone on after a pause.
+    has_resumed: bool,
 }
 
 impl Pace {
@@ -51,9 +64,10 @@ impl Pace {
             self.waited += since.elapsed();
         }
         self.bytes += bytes;
+        self.has_resumed |= self.paused.is_some() && bytes > 0;
         let is_good = self.bytes >= bytes_in(stall);
         if is_good {
-            *self = Pace::default();
+            *self = Pace { has_resumed: self.has_resumed, ..Pace::default() };
         }
         is_good
     }
@@ -62,6 +76,34 @@ impl Pace {
     pub(crate) fn due(&mut self, stall: Duration) -> Instant {
         let since = *self.waiting_since.get_or_insert_with(Instant::now);
         since + stall.saturating_sub(self.waited)
+    }
+
+    /// Waits for a viewer to read, until it is too slow, or has paused while memory is short. Returns
+    /// the time in which it has read too little.
+    pub(crate) fn poll_end(
+        &mut self,
+        clock: &mut Clock,
+        stall: Duration,
+        cx: &mut Context<'_>,
+    ) -> Poll<Duration> {
+        let due = self.due(stall);
+        loop {
+            let waited = self.waiting_since.map_or(Duration::ZERO, |since| since.elapsed());
+            if waited >= PAUSE {
+                self.paused.get_or_insert_with(|| Reservation::forced(PAUSED_BYTES));
+                let factor = if self.has_resumed { RESUMED_FACTOR } else { 1 };
+                if transit::pause_max().is_some_and(|it| waited >= it * factor) {
+                    return Poll::Ready(PAUSE);
+                }
+            }
+            let next = self
+                .waiting_since
+                .map_or(due, |since| since + PAUSE * (waited.as_secs() as u32 + 1));
+            ready!(clock.poll_due(due.min(next), cx));
+            if due <= next {
+                return Poll::Ready(stall);
+            }
+        }
     }
 
     /// The deadline, if we wait for the viewer.

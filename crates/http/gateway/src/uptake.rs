@@ -97,8 +97,8 @@ impl Patience {
             Delay { clock, taken: uptake.taken(), waiting: None }
         });
         delay.waiting.get_or_insert_with(|| uptake.wait());
-        while delay.clock.poll_due(pace.due(*stall), cx).is_ready() {
-            if !uptake.is_busy(delay.taken, *stall) {
+        while let Poll::Ready(period) = pace.poll_end(&mut delay.clock, *stall, cx) {
+            if !uptake.is_busy(delay.taken, period) {
                 return Poll::Ready(());
             }
             (*pace, delay.taken) = (Pace::default(), uptake.taken());

@@ -12,6 +12,7 @@ use std::task::{Context, Poll, Waker, ready};
 use bytes::{BufMut, Bytes, BytesMut};
 use futures_util::FutureExt;
 use model::limits::CHUNK_BYTES_MAX;
+use model::transit::{Reservation, SMALL_BYTES};
 use parking_lot::Mutex;
 use socket2::SockRef;
 use tokio::io::AsyncReadExt;
@@ -79,6 +80,13 @@ impl Connection {
         }
         self.was_short = is_short;
         Poll::Ready(Ok(bytes))
+    }
+
+    /// Keeps the next read small, unless `reservation` can cover a large one and its piece.
+    pub(crate) fn fit_read(&mut self, reservation: &mut Reservation) {
+        if self.read_bytes > SMALL_BYTES && !reservation.resize(2 * CHUNK_BYTES_MAX) {
+            self.read_bytes = SMALL_BYTES;
+        }
     }
 
     /// Whether the whole request was sent, and nothing was read beyond its response.

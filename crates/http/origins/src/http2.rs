@@ -20,7 +20,9 @@ use http::{HeaderMap, Request, Response, Version};
 use http_body::Body as _;
 use http_body_util::BodyExt;
 use http_core::fields::{disconnect, fit_a_response};
+use model::limits::origins::ORIGIN_STREAM_WINDOW;
 use model::origin::is_event_stream;
+use model::transit::Reservation;
 use ports::{Body, BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
@@ -70,7 +72,9 @@ pub(super) async fn fetch(
     let is_stream = is_event_stream(&head.headers);
     let slot = slot.for_body(is_stream)?;
     let wait = timeouts.for_body(wait, is_stream);
-    let held = Held { lane, wait, seat, upload, _sending: sending, _slot: slot };
+    let window = body_bytes.unwrap_or(u64::MAX).min(ORIGIN_STREAM_WINDOW.into());
+    let _window = Reservation::forced(if is_stream { 0 } else { window as usize });
+    let held = Held { lane, wait, seat, upload, _sending: sending, _slot: slot, _window };
     let body = Body::Stream { stream: receive(incoming, held), bytes: body_bytes };
     Ok(OriginAnswer { status: head.status, headers: head.headers, body })
 }
@@ -296,6 +300,7 @@ struct Held {
     upload: Upload,
     _sending: Sending,
     _slot: Slot,
+    _window: Reservation,
 }
 
 /// Streams the body of a response. If this is dropped before its end, the stream is reset.

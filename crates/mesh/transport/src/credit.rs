@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::limits::STREAM_WINDOW_BYTES;
+use model::transit::Reservation;
 use parking_lot::Mutex;
 use quinn::{Connection, StreamId};
 use tokio::sync::{Notify, watch};
@@ -74,6 +75,8 @@ pub(crate) struct Grant {
     consumed: u64,
     /// The offset at which the next report is due.
     due: u64,
+    /// The sender may use the smallest window whatever the budget says, once the body is that large.
+    base: Option<Reservation>,
 }
 
 impl Grant {
@@ -81,13 +84,22 @@ impl Grant {
         let wanted = ((rtt + REPORT_DELAY).as_secs_f64() * RATE_MAX) as u64;
         let (window, wanted) =
             (Window::new(&outbox.budget), wanted.min(STREAM_WINDOW_BYTES.into()));
-        Grant { outbox, id: id.into(), window, wanted, consumed: 0, due: REPORT_BYTES / 8 }
+        Grant {
+            outbox,
+            id: id.into(),
+            window,
+            wanted,
+            consumed: 0,
+            due: REPORT_BYTES / 8,
+            base: None,
+        }
     }
 
     pub(crate) fn consume(&mut self, bytes: usize) {
         self.consumed += bytes as u64;
         if self.consumed >= self.due {
             self.due = self.consumed + REPORT_BYTES;
+            self.base.get_or_insert_with(|| Reservation::forced(BASE_BYTES as usize));
             let limit = self.window.advance(self.consumed, self.wanted);
             self.outbox.reports.lock().insert(self.id, Report { consumed: self.consumed, limit });
             self.outbox.changed.notify_one();

@@ -7,6 +7,7 @@ use std::task::Poll;
 use bytes::Bytes;
 use futures_util::future::poll_fn;
 use model::limits::FILL_WINDOW_BYTES;
+use model::transit::{Reservation, SMALL_BYTES};
 use model::{Moment, RequestHeaders};
 use parking_lot::Mutex;
 use ports::BodyError;
@@ -38,6 +39,7 @@ impl FillBuffer {
             next_reader: 0,
             takes_readers: true,
             writer: None,
+            window: Reservation::default(),
         };
         let inner = Mutex::new(inner);
         let server_error = OnceLock::new();
@@ -101,7 +103,10 @@ impl Writer {
             if inner.readers.is_empty() {
                 return Poll::Ready(Err(Abandoned));
             }
-            if inner.content.passing_bytes() < FILL_WINDOW_BYTES {
+            let bytes = inner.content.passing_bytes();
+            if bytes < SMALL_BYTES as u64
+                || bytes < FILL_WINDOW_BYTES && inner.window.resize(FILL_WINDOW_BYTES as usize)
+            {
                 return Poll::Ready(Ok(()));
             }
             inner.writer = Some(context.waker().clone());

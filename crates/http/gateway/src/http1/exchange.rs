@@ -23,6 +23,7 @@ use http_core::framing::Length;
 use http_core::websocket::WEBSOCKET;
 use model::limits::output::{OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_MIDWAY_BYTES_MAX};
 use model::limits::websockets;
+use model::transit::{Reservation, SMALL_BYTES};
 use ports::{Body, Chunk};
 use serve::{Delivery, Headers, Response};
 
@@ -72,8 +73,10 @@ pub(crate) struct Exchange<'a, S> {
     sending: Pace,
     delivery: Delivery,
     haste: Haste,
-    /// Whether much of a body of known length is still to come.
-    is_midway: bool,
+    /// For a large output buffer, and what the kernel keeps unsent.
+    reservation: Reservation,
+    /// Bytes that the kernel may keep unsent.
+    unsent_bytes: u32,
 }
 
 /// Whether the response had to wait for its viewer.
@@ -133,7 +136,8 @@ impl<'a, S: Socket> Exchange<'a, S> {
             sending: Pace::default(),
             delivery: Delivery::default(),
             haste: Haste::Prompt,
-            is_midway: false,
+            reservation: Reservation::default(),
+            unsent_bytes: UNSENT_BYTES_MAX,
         }
     }
 
@@ -145,7 +149,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
             {
                 return Poll::Ready(End::Gone(RECALLED));
             }
-            self.set_buffer();
+            self.set_buffer(halt);
             match self.write(cx, halt) {
                 Ok(Progress::Refill) => continue,
                 Ok(Progress::Halted) => {}
@@ -189,7 +193,8 @@ impl<'a, S: Socket> Exchange<'a, S> {
     fn make(&mut self, cx: &mut Context<'_>) -> Halt {
         loop {
             let room = match self.after {
-                After::Keep | After::Close => OUTPUT_BYTES_MAX,
+                After::Keep | After::Close if self.reservation.bytes() > 0 => OUTPUT_BYTES_MAX,
+                After::Keep | After::Close => SMALL_BYTES,
                 After::Switch => websockets::PIECE_BYTES,
             };
             match &mut self.answer {
@@ -207,7 +212,15 @@ impl<'a, S: Socket> Exchange<'a, S> {
                         Poll::Pending => return Halt::Source,
                     }
                 }
-                Answer::Sending(..) => return Halt::Room,
+                Answer::Sending(body, _) => {
+                    let left = body.left().map_or(OUTPUT_BYTES_MAX, |it| it as usize);
+                    // The output buffer is filled while the kernel holds the rest.
+                    let wanted = left.clamp(1, OUTPUT_BYTES_MAX + UNSENT_MIDWAY_BYTES_MAX as usize);
+                    let is_small = self.after != After::Switch && self.reservation.bytes() == 0;
+                    if !is_small || !self.reservation.resize(wanted) {
+                        return Halt::Room;
+                    }
+                }
                 Answer::Sent | Answer::Broken(_) => return Halt::Source,
             }
         }
@@ -309,16 +322,24 @@ impl<'a, S: Socket> Exchange<'a, S> {
         self.answer = Answer::Sent;
     }
 
-    /// Lets the system keep more unsent bytes while much of the body is left.
-    fn set_buffer(&mut self) {
-        let left = match &self.answer {
-            Answer::Sending(body, _) => body.left().unwrap_or_default(),
-            Answer::Visiting(_) | Answer::Sent | Answer::Broken(_) => 0,
+    /// Lets the kernel keep more unsent bytes while much of the body is left, and fewer while the
+    /// budget has no buffer for it.
+    fn set_buffer(&mut self, halt: Halt) {
+        let bytes = match &self.answer {
+            Answer::Sending(..) if self.after == After::Switch => UNSENT_BYTES_MAX,
+            Answer::Sending(..) if self.reservation.bytes() == 0 && halt == Halt::Room => {
+                SMALL_BYTES as u32
+            }
+            Answer::Sending(..) if self.reservation.bytes() == 0 => self.unsent_bytes,
+            Answer::Sending(body, _) if body.left() > Some(UNSENT_BYTES_MAX.into()) => {
+                UNSENT_MIDWAY_BYTES_MAX
+            }
+            Answer::Sending(..) | Answer::Visiting(_) | Answer::Sent | Answer::Broken(_) => {
+                UNSENT_BYTES_MAX
+            }
         };
-        let is_midway = left > u64::from(UNSENT_BYTES_MAX);
-        if is_midway != self.is_midway {
-            self.is_midway = is_midway;
-            let bytes = if is_midway { UNSENT_MIDWAY_BYTES_MAX } else { UNSENT_BYTES_MAX };
+        if bytes != self.unsent_bytes {
+            self.unsent_bytes = bytes;
             self.link.socket.keep_unsent(bytes);
         }
     }
@@ -341,9 +362,8 @@ impl<'a, S: Socket> Exchange<'a, S> {
                 Poll::Ready(Err(_)) => return Err("the viewer broke the connection"),
                 Poll::Pending if self.haste == Haste::Prompt => self.haste = Haste::Late,
                 Poll::Pending => {
-                    let due = self.taking.due(stall);
-                    return match self.link.clock.poll_due(due, cx) {
-                        Poll::Ready(()) => Err("the viewer stopped reading"),
+                    return match self.taking.poll_end(&mut self.link.clock, stall, cx) {
+                        Poll::Ready(_) => Err("the viewer stopped reading"),
                         Poll::Pending => Ok(Progress::Halted),
                     };
                 }
@@ -382,7 +402,8 @@ pub(crate) fn refused<S: Socket>(link: &mut Link<S>, refusal: Refusal) -> Exchan
         sending: Pace::default(),
         delivery: Delivery::default(),
         haste: Haste::Prompt,
-        is_midway: false,
+        reservation: Reservation::default(),
+        unsent_bytes: UNSENT_BYTES_MAX,
     };
     exchange.begin(refusal.response());
     exchange

@@ -9,6 +9,7 @@ use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::Bytes;
@@ -16,6 +17,7 @@ use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use http::Request;
 use model::limits::streams::{VIEWER_CONNECTION_WINDOW, VIEWER_WINDOW};
+use model::transit::Reservation;
 use tokio::time::Instant;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
@@ -46,6 +48,8 @@ pub(crate) struct Connection<'a, S> {
     streams: h2::server::Connection<Watched<S>, Bytes>,
     flusher: Flusher<S>,
     batch: BatchSize,
+    /// For a batch above the first size: encrypted, and in the kernel.
+    reservation: Reservation,
     /// Since when the socket takes nothing.
     blocked_since: Option<Instant>,
     deferral: Deferral,
@@ -94,6 +98,7 @@ impl<'a, S: Socket> Connection<'a, S> {
             place,
             flusher,
             batch: BatchSize::FIRST,
+            reservation: Reservation::default(),
             blocked_since: None,
             deferral: Deferral::default(),
             alarm: Alarm::default(),
@@ -123,6 +128,10 @@ impl<'a, S: Socket> Connection<'a, S> {
                     return tracing::debug!(%viewer, %error, "connection broke");
                 }
                 Event::Stopping => self.close(),
+                // An idle connection returns its buffers.
+                Event::Look if self.reservation.bytes() > 0 && self.exchanges.is_empty() => {
+                    self.set_batch(BatchSize::FIRST);
+                }
                 Event::Look => match (self.pulse.verdict(&self.terms.limits), self.stage) {
                     (Verdict::Wait(duration), _) => self.look = Instant::now() + duration,
                     (Verdict::Ask, _) => self.ask(),
@@ -159,6 +168,11 @@ impl<'a, S: Socket> Connection<'a, S> {
         for _ in 0..TURNS_MAX {
             self.alarm.mute();
             let progress = self.exchanges.run(&self.caller, &self.pulse);
+            if self.pulse.is_shed.load(Relaxed) {
+                return Poll::Ready(Err(io::Error::other(
+                    "the viewer pauses, and memory is short",
+                )));
+            }
             if self.exchanges.is_empty() {
                 self.deferral.cancel();
             } else if progress == Progress::Ended {
@@ -197,14 +211,20 @@ impl<'a, S: Socket> Connection<'a, S> {
         }
         // A single batch says nothing about the link: an idle socket takes it at once.
         if self.pulse.outflow.room() == 0 && self.pulse.outflow.scheduler.has_ready() {
-            let next = self.batch.after(blocked.unwrap_or_default());
+            self.set_batch(self.batch.after(blocked.unwrap_or_default()));
+        }
+        self.pulse.outflow.begin_batch(self.batch);
+        Ok(())
+    }
+
+    /// Changes the size of batches, if the budget allows that.
+    fn set_batch(&mut self, next: BatchSize) {
+        if self.reservation.resize(2 * (next.bytes - BatchSize::FIRST.bytes) as usize) {
             if next.bytes != self.batch.bytes {
                 self.flusher.keep_unsent(next.bytes);
             }
             self.batch = next;
         }
-        self.pulse.outflow.begin_batch(self.batch);
-        Ok(())
     }
 
     /// Lets h2 read and write, and begins to answer the new requests.

@@ -4,6 +4,7 @@
 //! ends in RST_STREAM, never in END_STREAM.
 
 use std::pin::Pin;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -14,6 +15,7 @@ use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use http_core::body::Measured;
 use model::limits::streams::RESET_DELAY;
 use model::test_switches::scaled;
+use model::transit;
 use ports::Interim;
 use tokio::time::{Sleep, sleep};
 
@@ -91,6 +93,9 @@ impl Exchange {
                 }
                 Stage::Sending(body, stream) => {
                     let end = ready!(body.poll_send(stream, &pulse.outflow, cx));
+                    if end == End::Stalled && transit::pause_max().is_some() {
+                        pulse.is_shed.store(true, Relaxed);
+                    }
                     self.end(&end, caller)
                 }
                 Stage::Broken(delay) => {

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use http_core::h2_body::{Bodies, SMALL_FRAME_BYTES};
 use model::limits::UNREAD_BODY_BYTES_MAX;
 use model::limits::streams::{VIEWER_UPLOAD_WINDOW, VIEWER_WINDOW};
+use model::transit::Reservation;
 
 /// Small frames after which nothing more is read until they are joined.
 const SMALL_FRAMES_MAX: u32 = 512;
@@ -48,7 +49,7 @@ impl Intake {
 
     /// Registers the reader of a body.
     pub(crate) fn begin(self: &Arc<Self>) -> Reading {
-        Reading { intake: Arc::clone(self), bytes: 0 }
+        Reading { intake: Arc::clone(self), bytes: 0, window: Reservation::for_window() }
     }
 }
 
@@ -56,20 +57,22 @@ impl Intake {
 pub(crate) struct Reading {
     intake: Arc<Intake>,
     bytes: u64,
+    /// Empty until it is large, and the budget has its window.
+    window: Reservation,
 }
 
 impl Reading {
     /// Records that `bytes` more were read.
     pub(crate) fn note(&mut self, bytes: usize) {
-        let was_large = self.is_large();
         self.bytes += bytes as u64;
-        if !was_large && self.is_large() {
+        let is_due = self.bytes > UNREAD_BODY_BYTES_MAX / 2 && !self.is_large();
+        if is_due && self.window.resize(VIEWER_UPLOAD_WINDOW as usize) {
             self.intake.large_ones_read.fetch_add(1, Relaxed);
         }
     }
 
     fn is_large(&self) -> bool {
-        self.bytes > UNREAD_BODY_BYTES_MAX / 2
+        self.window.bytes() > 0
     }
 }
 

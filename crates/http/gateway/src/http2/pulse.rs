@@ -6,7 +6,7 @@
 //! request that waits for us is never interrupted.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
@@ -42,6 +42,8 @@ pub(crate) struct Pulse {
     pub(crate) outflow: Outflow,
     /// The paths for which h2 got an alias.
     pub(crate) aliases: Aliases,
+    /// Whether it must end at once, to free memory.
+    pub(crate) is_shed: AtomicBool,
 }
 
 /// What to do about a connection.
@@ -70,6 +72,7 @@ impl Pulse {
             intake: Arc::default(),
             outflow: Outflow::default(),
             aliases: Aliases::default(),
+            is_shed: AtomicBool::new(false),
         })
     }
 

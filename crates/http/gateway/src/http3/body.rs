@@ -13,6 +13,7 @@ use http::{HeaderMap, HeaderValue};
 use http_core::body::Measured;
 use model::limits::streams::UNWATCHED_BYTES_MAX;
 use model::limits::{CHUNK_BYTES_MAX, PACE_BYTES_PER_SECOND_MIN};
+use model::transit::{Reservation, SMALL_BYTES};
 use ports::{BodyError, Chunk};
 use serve::Delivery;
 use tokio::time;
@@ -46,6 +47,7 @@ pub(crate) struct Outbody {
     link: Arc<Link>,
     /// What waits to be sent: the head, at first.
     output: Output,
+    reservation: Reservation,
     body: Measured,
     framing: Framing,
     /// Whether everything is in `output`.
@@ -90,6 +92,7 @@ impl Outbody {
         Outbody {
             link: Arc::clone(link),
             output,
+            reservation: Reservation::default(),
             body: Measured::new(body),
             framing,
             is_made: false,
@@ -145,7 +148,11 @@ impl Outbody {
 
     /// Moves pieces of the body into the output, until that has enough.
     fn make(&mut self, cx: &mut Context<'_>) {
-        while !self.is_made && self.output.has_room_within(CHUNK_BYTES_MAX) {
+        while !self.is_made
+            && (self.output.has_room_within(SMALL_BYTES)
+                || self.output.has_room_within(CHUNK_BYTES_MAX)
+                    && self.reservation.resize(CHUNK_BYTES_MAX))
+        {
             let Poll::Ready(piece) = self.body.poll_piece(cx) else { return };
             match piece {
                 Some(Ok(Chunk::Data(data))) => {

@@ -94,6 +94,9 @@ impl Exchange {
             heads::settle(&method, answer),
         );
         let end = body.send(&mut self.stream).await;
+        if self.link.exchanges.len() <= 1 {
+            self.link.set_send_window(model::limits::streams::VIEWER_SEND_WINDOW_MIN);
+        }
         match &end {
             End::Sent | End::Left => {}
             End::Broken(_) => {
@@ -102,6 +105,9 @@ impl Exchange {
             }
             // This also drops the data that QUIC has not sent yet.
             End::Recalled => self.stream.reset(Code::InternalError),
+            End::Stalled if model::transit::pause_max().is_some() => {
+                self.link.fail(Code::ExcessiveLoad)
+            }
             End::Stalled => self.stream.reset(Code::RequestCancelled),
         }
         if end != End::Sent {

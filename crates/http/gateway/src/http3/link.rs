@@ -2,13 +2,14 @@
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
 use std::task::{Context, Waker};
 use std::time::Duration;
 
 use model::limits::streams::{
     VIEWER_SEND_WINDOW_MAX, VIEWER_SEND_WINDOW_MIN, VIEWER_WASTED_MAX, VIEWER_WASTED_PER_SECOND,
 };
+use model::transit::Reservation;
 use parking_lot::Mutex;
 use quinn::SendStream;
 use tokio::time::Instant;
@@ -33,7 +34,8 @@ pub(crate) struct Link {
     pub(crate) uptake: Arc<Uptake>,
     /// Our control stream, once it has our settings.
     pub(crate) control: tokio::sync::Mutex<Option<SendStream>>,
-    send_window: AtomicU64,
+    /// What QUIC may hold beyond the smallest window.
+    send_window: Mutex<Reservation>,
     wasted: Mutex<Wasted>,
 }
 
@@ -48,7 +50,7 @@ impl Link {
             turns: AtomicU32::new(0),
             uptake: Arc::default(),
             control: None.into(),
-            send_window: AtomicU64::new(VIEWER_SEND_WINDOW_MIN),
+            send_window: Mutex::new(Reservation::for_window()),
             wasted: Mutex::new(Wasted::new(Instant::now())),
         }
     }
@@ -61,7 +63,7 @@ impl Link {
 
     /// Bytes that QUIC may hold for the viewer.
     pub(crate) fn send_window(&self) -> u64 {
-        self.send_window.load(Relaxed)
+        VIEWER_SEND_WINDOW_MIN + self.send_window.lock().bytes() as u64
     }
 
     /// Whether no stream can write. If so, `waker` is woken when that changes. quinn does not say
@@ -78,8 +80,14 @@ impl Link {
     pub(crate) fn fit_send_window(&self) {
         let carried = self.quic.stats().path.cwnd;
         let window = carried.saturating_mul(2);
-        let window = window.clamp(VIEWER_SEND_WINDOW_MIN, VIEWER_SEND_WINDOW_MAX);
-        if self.send_window.swap(window, Relaxed) != window {
+        self.set_send_window(window.clamp(VIEWER_SEND_WINDOW_MIN, VIEWER_SEND_WINDOW_MAX));
+    }
+
+    /// Changes the window, if the budget allows that.
+    pub(crate) fn set_send_window(&self, window: u64) {
+        let mut reserved = self.send_window.lock();
+        let bytes = (window - VIEWER_SEND_WINDOW_MIN) as usize;
+        if bytes != reserved.bytes() && reserved.resize(bytes) {
             self.quic.set_send_window(window);
         }
     }

@@ -13,6 +13,7 @@ use futures_util::Stream;
 use http_core::chunked::{Decoder, Found};
 use http_core::flaw::Flaw;
 use model::limits::origins::WHOLE_BODY_BYTES_MAX;
+use model::transit::Reservation;
 use ports::{Body, BodyError, Chunk};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -36,7 +37,8 @@ pub(super) fn begin(mut lease: Lease, sender: Sender, decoder: Decoder, wait: Wa
         return Body::from_bytes(content);
     }
     lease.link.deadline.restart();
-    let source = Some(Source { lease, decoder, wait, upload: None });
+    let source =
+        Some(Source { lease, decoder, wait, upload: None, reservation: Reservation::default() });
     let mut download = Box::new(Download { ahead: VecDeque::new(), source });
     download.decode();
     if let Some(source) = &mut download.source {
@@ -57,6 +59,7 @@ struct Source {
     wait: Wait,
     /// Ends with the response.
     upload: Option<AbortOnDropHandle<()>>,
+    reservation: Reservation,
 }
 
 impl Download {
@@ -111,6 +114,7 @@ impl Source {
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<Result<usize, BodyError>> {
         if !self.wait.is_over() {
             let link = &mut self.lease.link;
+            link.connection.fit_read(&mut self.reservation);
             if let Poll::Ready(read) = link.connection.poll_read(cx) {
                 return Poll::Ready(match read {
                     Ok(0) if !self.decoder.is_endless() => Err(self.broken_off(Flaw::Unfinished)),

@@ -9,6 +9,7 @@ use storage::DiskOptions;
 use utoipa::ToSchema;
 
 use super::memory_limit::{self, MemoryLimit};
+use crate::system::allocator::MemoryPlan;
 
 const MEMORY_MIB_DEFAULT: u64 = 256;
 const MIB: u64 = 1024 * 1024;
@@ -52,6 +53,10 @@ pub struct CacheSettings {
     pub(crate) memory_bytes: u64,
     /// Bytes that it leaves for resizing images.
     pub(crate) image_memory_bytes: u64,
+    /// All memory that the node may use: the limit of its cgroup, or the RAM.
+    pub(crate) total_bytes: u64,
+    /// The statistics of that cgroup.
+    pub(crate) cgroup_stat: Option<PathBuf>,
     /// The disks under it.
     pub disks: Vec<DiskOptions>,
     /// Whether other nodes check some of its hits.
@@ -62,6 +67,15 @@ impl CacheSettings {
     /// Memory for the windows of large bodies between nodes, in each direction.
     pub(crate) fn window_bytes(&self) -> u64 {
         self.memory_bytes / 8
+    }
+
+    pub(crate) fn memory_plan(&self) -> MemoryPlan {
+        MemoryPlan {
+            cache_bytes: self.memory_bytes,
+            transit_bytes: self.total_bytes / 8,
+            held_bytes_max: (self.total_bytes / 8 * 5).max(self.memory_bytes + PROCESS_BYTES),
+            cgroup_stat: self.cgroup_stat.clone(),
+        }
     }
 }
 
@@ -78,6 +92,8 @@ impl CacheTable {
         let memory_mib = memory_mib.map(|it| it.checked("cache.memory_mib")).transpose()?;
         let limit = MemoryLimit::of_process();
         let all_bytes = [limit.as_ref().map(|it| it.bytes), memory_limit::of_machine()];
+        let all_bytes = all_bytes.into_iter().flatten().min();
+        let cgroup_stat = limit.as_ref().map(|it| it.file.with_file_name("memory.stat"));
         let mebibytes = budget_mib(memory_mib, limit)?;
         let given = match disk_gib {
             Some(size_gib) => vec![DiskTable { path: None, size_gib }],
@@ -101,7 +117,9 @@ impl CacheTable {
         }
         Ok(CacheSettings {
             memory_bytes: mebibytes * MIB,
-            image_memory_bytes: image_bytes(all_bytes.into_iter().flatten().min(), mebibytes * MIB),
+            image_memory_bytes: image_bytes(all_bytes, mebibytes * MIB),
+            total_bytes: all_bytes.unwrap_or(4 * mebibytes * MIB),
+            cgroup_stat,
             disks,
             canary: self.canary.unwrap_or(true),
         })

@@ -75,7 +75,7 @@ pub(crate) fn start(
     if let Some(picked) = picked.filter(|_| config.cache.canary) {
         endless(canary.clone().watch(picked, follow.clone()).boxed());
     }
-    endless(allocator::watch(config.cache.memory_bytes).boxed());
+    endless(allocator::watch(config.cache.memory_plan()).boxed());
     endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
     endless(services.history.clone().run().boxed());
     endless(sweep(services.edge.clone()).boxed());
