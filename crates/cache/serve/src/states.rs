@@ -123,7 +123,10 @@ mod tests {
             format!("{title}{:8} ──► {next}\n", name(*state))
         });
         let diagram = format!("```text\n{}```", String::from_iter(lines));
-        assert!(include_str!("../../../README.md").contains(&diagram), "it lacks\n{diagram}");
+        assert!(
+            include_str!("../../../../docs/internals/requests.md").contains(&diagram),
+            "it lacks\n{diagram}"
+        );
     }
 
     #[test]

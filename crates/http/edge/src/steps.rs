@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn architecture_document_shows_the_steps() {
-        let text = include_str!("../../../README.md");
+        let text = include_str!("../../../../docs/internals/requests.md");
         let table = text.lines().skip_while(|line| !line.starts_with("| step |")).skip(2);
         let rows = table.take_while(|line| line.starts_with('|'));
         let shown: Vec<_> =

@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn architecture_document_shows_the_steps() {
-        let rows = include_str!("../../../../README.md").lines();
+        let rows = include_str!("../../../../../docs/internals/requests.md").lines();
         let shown = rows.filter_map(|row| row.strip_prefix("| cache | `")?.split('`').next());
         let mut listed = Vec::new();
         list(&mut listed);
