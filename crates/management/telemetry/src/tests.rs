@@ -296,8 +296,10 @@ fn requests_of_one_round_in_two_hours_go_to_two_files() {
         keeper.record(Account { took, ..account(&json!({ "format": "json" })) }.into());
     }
     keeper.close();
-    let hour = |file: PathBuf| file.to_str().unwrap().rsplit('.').nth(2).unwrap().to_owned();
-    let mut hours = Vec::from_iter(files(home.path()).into_iter().map(hour));
+    let name = |file: PathBuf| file.file_name().unwrap().to_str().unwrap().to_owned();
+    // The first file may be being packed, into one whose name begins with a dot.
+    let names = files(home.path()).into_iter().map(name).filter(|it| !it.starts_with('.'));
+    let mut hours = Vec::from_iter(names.map(|it| it.split('.').nth(1).unwrap().to_owned()));
     hours.dedup();
     assert_eq!(hours, ["2025-12-24-04", "2025-12-24-05"]);
 }
