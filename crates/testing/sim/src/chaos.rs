@@ -6,6 +6,7 @@
 
 mod distance;
 mod hand_overs;
+mod hangs;
 mod holdouts;
 mod moves;
 mod recovery;
@@ -50,6 +51,7 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
             return strikes(stage.clone(), dice, until, (2_000..=12_000, partition)).await;
         }
         Profile::Distance => return distance::reign(&stage, &mut dice, until).await,
+        Profile::Hangs => return hangs::reign(&stage, &mut dice, until).await,
         Profile::HandOvers => return hand_overs::reign(&stage, &mut dice, until).await,
         Profile::Replacements => return replacements::reign(&stage, &mut dice, until).await,
         Profile::StaleIfError => return holdouts::reign(&stage, &mut dice, until).await,

@@ -33,6 +33,7 @@ pub(crate) mod secrets;
 pub(crate) mod durable;
 pub(crate) mod derived;
 pub(crate) mod quorum;
+pub(crate) mod hangs;
 mod places;
 
 use std::fmt;
@@ -114,11 +115,13 @@ pub enum Promise {
     Derived,
     /// An operator who stops only what can go never loses the quorum.
     Quorum,
+    /// While one node's disks hang, the others keep their leases and fence commands.
+    Hangs,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 33] = [
+    pub const ALL: [Promise; 34] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -152,6 +155,7 @@ impl Promise {
         Promise::Durable,
         Promise::Derived,
         Promise::Quorum,
+        Promise::Hangs,
     ];
 
     /// The checker's name.
@@ -190,6 +194,7 @@ impl Promise {
             Promise::Durable => "durable",
             Promise::Derived => "derived",
             Promise::Quorum => "quorum",
+            Promise::Hangs => "hangs",
         }
     }
 
@@ -228,6 +233,7 @@ impl Promise {
             Promise::Durable => durable::check(case),
             Promise::Derived => derived::check(case),
             Promise::Quorum => quorum::check(case),
+            Promise::Hangs => hangs::check(case),
         }
     }
 }

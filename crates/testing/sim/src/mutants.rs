@@ -185,6 +185,8 @@ mutants! {
     KeptVote: "kept-vote", "", Quorum, L1, Replacements;
     /// A node takes the log only from the parents in its roster, and from its seed.
     OnlyParents: "only-parents", "", Heals, L1, Replacements;
+    /// No voter calls an election when its leader has fallen silent.
+    KeptLeader: "kept-leader", "", Hangs, L1, Hangs;
 }
 
 /// The description of a mutant.

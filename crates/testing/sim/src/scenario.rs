@@ -141,6 +141,7 @@ impl Scenario {
             | Profile::Outages
             | Profile::Distance
             | Profile::HandOvers
+            | Profile::Hangs
             | Profile::Moves => Stumbles { refused: 0, cut: 0 },
             Profile::Ordinary
             | Profile::Correlated
@@ -184,7 +185,7 @@ impl Scenario {
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
             (Level::L1, Profile::Replacements) => (135, 25),
             (Level::L1, Profile::Distance) => (50, 25),
-            (Level::L1, Profile::HandOvers) => (100, 25),
+            (Level::L1, Profile::HandOvers | Profile::Hangs) => (100, 25),
             (Level::L1, Profile::Management) => (20, 20),
             (Level::L1, _) => (12, 20),
         };
@@ -332,6 +333,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Deploys
         | Profile::Distance
         | Profile::HandOvers
+        | Profile::Hangs
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }

@@ -320,7 +320,12 @@ impl Stage {
         };
         let parts = NodeParts {
             host: host.clone(),
-            store: dress.store(Arc::new(Watched { inner: kept, node, setting: setting.clone() })),
+            store: dress.store(Arc::new(Watched {
+                inner: kept,
+                node,
+                setting: setting.clone(),
+                hangs_until: self.disks[node].cache_hangs_until.clone(),
+            })),
             peers: dress.serve_peers(caller),
             origins: dress.origins(Arc::new(Road { origin: self.origin.clone(), node, replica })),
             members: dress.members(under.placing.clone()),

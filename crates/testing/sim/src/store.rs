@@ -2,15 +2,20 @@
 //! its disk, and loads each entry before it uses it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use lab::MemoryStore;
 use model::{CacheKey, Object};
+use parking_lot::Mutex;
 use ports::Entry;
 
 use crate::history::Kept;
 use crate::setting::Setting;
 use crate::{deploys, viewers};
+
+/// When a real store gives up a read, and has nothing.
+const READ_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A store that records its copies, so that the positions that they claim can be checked.
 pub(crate) struct Watched {
@@ -20,6 +25,8 @@ pub(crate) struct Watched {
     pub(crate) node: usize,
     /// The records.
     pub(crate) setting: Arc<Setting>,
+    /// Until then its disk hangs.
+    pub(crate) hangs_until: Arc<Mutex<Duration>>,
 }
 
 impl ports::Store for Watched {
@@ -32,7 +39,10 @@ impl ports::Store for Watched {
     }
 
     fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
-        self.inner.load(key)
+        match self.setting.now() < *self.hangs_until.lock() {
+            true => Some(Box::pin(self.setting.clock.sleep(READ_TIMEOUT))),
+            false => self.inner.load(key),
+        }
     }
 
     fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: ports::Demand) {

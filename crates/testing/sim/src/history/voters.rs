@@ -22,6 +22,25 @@ pub(crate) struct Voters {
     pub(crate) retired: usize,
     /// The nodes that have returned when no machine of their roster was left.
     pub(crate) strangers: usize,
+    pub(crate) hangs: Vec<Hang>,
+    pub(crate) slow_logs: Vec<SlowLogs>,
+}
+
+/// The disks of one node hang from the time `at`. The rest is from when the mesh had time to notice.
+pub(crate) struct Hang {
+    pub(crate) at: Duration,
+    pub(crate) node: usize,
+    /// When another node first had no lease, and which.
+    pub(crate) without_lease: Option<(Duration, usize)>,
+    /// Whether a command through another node was fenced before the hang ended.
+    pub(crate) is_fenced: bool,
+}
+
+/// The logs of all voters are slow from the time `at`.
+pub(crate) struct SlowLogs {
+    pub(crate) at: Duration,
+    /// The leader's term before, and after.
+    pub(crate) terms: [Option<u64>; 2],
 }
 
 /// One check of a node without faults.

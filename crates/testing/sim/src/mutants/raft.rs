@@ -12,6 +12,7 @@ const PRE_VOTE: u8 = 4;
 pub(crate) fn outgoing(sender: &Listener, message: Bytes) -> Option<Bytes> {
     match sender.mutant.filter(|_| message.get(1) == Some(&PRE_VOTE)) {
         Some(Mutant::EarlyDemotion) if !sender.follow.group.role().votes => None,
+        Some(Mutant::KeptLeader) => None,
         Some(_) | None => Some(message),
     }
 }

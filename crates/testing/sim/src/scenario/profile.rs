@@ -57,6 +57,8 @@ pub enum Profile {
     HandOvers,
     /// Directed: an operator retires, stops, deletes and adds machines, and others are off meanwhile.
     Replacements,
+    /// Directed: the disks of one such node hang, or the logs of all voters are slow together.
+    Hangs,
 }
 
 impl Profile {
@@ -64,7 +66,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 19] = [
+    pub const DIRECTED: [Profile; 20] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -84,6 +86,7 @@ impl Profile {
         Profile::Distance,
         Profile::HandOvers,
         Profile::Replacements,
+        Profile::Hangs,
     ];
 
     /// Every profile that the command line accepts: those with random faults, then the directed.
@@ -116,6 +119,7 @@ impl Profile {
             | Profile::Addresses
             | Profile::Distance
             | Profile::HandOvers
+            | Profile::Hangs
             | Profile::Replacements => Some(Level::L1),
         }
     }
@@ -132,7 +136,7 @@ impl Profile {
 
     /// Whether nodes have all defaults, RTTs of up to 400 ms, and links that lose packets.
     pub(crate) const fn is_worldwide(self) -> bool {
-        matches!(self, Profile::Distance | Profile::HandOvers)
+        matches!(self, Profile::Distance | Profile::HandOvers | Profile::Hangs)
     }
 
     /// Whether its runs have no faults.
@@ -166,6 +170,7 @@ impl Profile {
             Profile::Distance => "distance",
             Profile::HandOvers => "hand-overs",
             Profile::Replacements => "replacements",
+            Profile::Hangs => "hangs",
         }
     }
 }

@@ -26,6 +26,8 @@ pub(super) struct Disks {
     last_lease: Mutex<Option<Duration>>,
     /// The cache, if it survives its process.
     pub(super) cache: Arc<MemoryStore>,
+    /// Until when reads of the cache disk time out.
+    pub(super) cache_hangs_until: Arc<Mutex<Duration>>,
     /// What the last process had applied when it ended.
     last_state: Mutex<Option<Arc<State>>>,
     /// Whether they came in place of lost ones, after the mesh was formed.
@@ -44,6 +46,7 @@ impl Disks {
             last_lease: Mutex::default(),
             last_state: Mutex::default(),
             cache: Arc::new(MemoryStore::bounded(entries_max)),
+            cache_hangs_until: Arc::default(),
             are_new: AtomicBool::new(false),
             is_instance_used: AtomicBool::new(false),
         }

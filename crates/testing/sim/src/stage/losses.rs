@@ -17,6 +17,14 @@ use crate::mutants::Mutant;
 use crate::raft::Witnessed;
 
 impl Stage {
+    /// Lets the log and the cache disk of `node` hang for some `time`.
+    pub(crate) fn hang(&self, node: usize, time: std::time::Duration) {
+        self.setting
+            .note(format_args!("the disks of {} hang for {time:?}", self.setting.name(node)));
+        self.disks[node].raft().hang(time);
+        *self.disks[node].cache_hangs_until.lock() = self.setting.now() + time;
+    }
+
     /// Kills the process of `node`, and deletes its disks.
     pub(crate) fn lose(&self, node: usize) {
         self.kill(node);

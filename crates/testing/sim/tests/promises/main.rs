@@ -108,6 +108,11 @@ fn distant_nodes_with_the_defaults_keep_their_leader_and_their_leases() {
 }
 
 #[test]
+fn a_disk_that_hangs_stops_only_its_node() {
+    good("--seeds 2 --profile hangs");
+}
+
+#[test]
 fn two_nodes_survive_stops_and_crashes_at_any_moment() {
     good("--seeds 4 --profile hand-overs");
 }
