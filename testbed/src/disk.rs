@@ -23,6 +23,8 @@ use crate::tool;
 const BYTES: u64 = 128 * 1024 * 1024;
 /// What is left of a damaged file at most: half of a preallocated one may have all its content.
 const DAMAGED_BYTES_MAX: u64 = 4_096;
+/// A file beside a disk that is frozen.
+const FROZEN: &str = "frozen";
 /// The directory of control groups.
 const GROUPS: &str = "/sys/fs/cgroup";
 
@@ -83,14 +85,41 @@ async fn make_image(home: &Path) -> anyhow::Result<()> {
 
 /// Unmounts and removes a disk.
 pub(crate) async fn release(home: &Path) {
+    thaw(home);
     for mounted in [place(home), home.join("image")] {
         tool::attempt("umount", &["--lazy", &mounted.display().to_string()]).await;
+    }
+}
+
+/// Lets no write to a disk return.
+pub(crate) async fn freeze(home: &Path) -> anyhow::Result<()> {
+    if !home.join(FROZEN).exists() {
+        ensure!(
+            home.join("image/disk.ext4").exists(),
+            "disks cannot be frozen here: it needs root and loop devices"
+        );
+        File::create(home.join(FROZEN))?;
+        tool::run("fsfreeze", &["--freeze", &place(home).display().to_string()]).await?;
+    }
+    Ok(())
+}
+
+/// Ends that. A process that waits for a frozen disk cannot even be killed.
+pub(crate) fn thaw(home: &Path) {
+    if std::fs::remove_file(home.join(FROZEN)).is_ok() {
+        drop(
+            std::process::Command::new("/sbin/fsfreeze")
+                .arg("--unfreeze")
+                .arg(place(home))
+                .status(),
+        );
     }
 }
 
 /// Fills a disk completely.
 pub(crate) fn fill(home: &Path) -> anyhow::Result<()> {
     ensure!(tool::is_root(), "disks can only be filled if the testbed runs as root");
+    thaw(home);
     let mut file = File::create(place(home).join("ballast"))?;
     for size in [64 * 1024, 4 * 1024, 1] {
         let piece = vec![0; size];
@@ -100,6 +129,7 @@ pub(crate) fn fill(home: &Path) -> anyhow::Result<()> {
 }
 
 pub(crate) fn free(home: &Path) {
+    thaw(home);
     drop(std::fs::remove_file(place(home).join("ballast")));
 }
 
@@ -132,7 +162,8 @@ fn truncate_all(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn lacks_loop() -> Option<&'static str> {
+/// Why disks have no device here, if so.
+pub(crate) fn lacks_loop() -> Option<&'static str> {
     let has_tool = ["/sbin", "/usr/sbin"].iter().any(|at| Path::new(at).join("mkfs.ext4").exists());
     match (Path::new("/dev/loop-control").exists(), has_tool) {
         (false, _) => Some("no loop devices"),

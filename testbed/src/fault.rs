@@ -61,6 +61,8 @@ pub(crate) enum Fault {
     DamageLog { delete: bool },
     /// Fills the disk.
     DiskFull,
+    /// Freezes the file system of the disk.
+    Hangs,
     /// Slows down the disk.
     SlowDisk {
         #[serde(flatten)]
@@ -77,7 +79,7 @@ pub(crate) enum Fault {
 }
 
 /// The names of faults that last until they are healed.
-pub(crate) const LASTING: [&str; 12] = [
+pub(crate) const LASTING: [&str; 13] = [
     "kill",
     "pause",
     "partition",
@@ -86,6 +88,7 @@ pub(crate) const LASTING: [&str; 12] = [
     "loss",
     "link",
     "disk-full",
+    "hangs",
     "slow-disk",
     "clock",
     "origin-error",
@@ -113,6 +116,7 @@ impl Fault {
             Fault::Move => "move",
             Fault::DamageLog { .. } => "damage-log",
             Fault::DiskFull => "disk-full",
+            Fault::Hangs => "hangs",
             Fault::SlowDisk { .. } => "slow-disk",
             Fault::Clock { .. } => "clock",
             Fault::OriginError => "origin-error",
@@ -150,6 +154,7 @@ impl Fault {
             | Fault::Rolling
             | Fault::Retire
             | Fault::DiskFull
+            | Fault::Hangs
             | Fault::ConnectorKill
             | Fault::OriginError => String::new(),
         }
@@ -173,6 +178,7 @@ impl Fault {
             | Fault::Move
             | Fault::DamageLog { .. }
             | Fault::DiskFull
+            | Fault::Hangs
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. } => (true, false),
         }
@@ -208,6 +214,7 @@ impl Fault {
             | Fault::Loss { .. }
             | Fault::Link { .. }
             | Fault::DiskFull
+            | Fault::Hangs
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. }
             | Fault::OriginError
@@ -251,6 +258,7 @@ impl Fault {
             | Fault::Move
             | Fault::DamageLog { .. }
             | Fault::DiskFull
+            | Fault::Hangs
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. }
             | Fault::OriginError
@@ -280,6 +288,7 @@ mod tests {
             (Fault::Kill, ""),
             (Fault::Restart, ""),
             (Fault::DiskFull, ""),
+            (Fault::Hangs, ""),
             (Fault::Move, ""),
             (Fault::DamageLog { delete: true }, "--delete"),
             (Fault::Isolate { direction: Direction::In }, "--direction in"),

@@ -170,6 +170,7 @@ impl Processes {
 
     /// Starts a node that does not run.
     pub(crate) async fn start(&mut self, name: &NodeName) -> anyhow::Result<()> {
+        disk::thaw(&self.scene.home(name));
         let member = self.member(name)?;
         if member.run.is_some() {
             return Ok(());
@@ -211,6 +212,7 @@ impl Processes {
 
     /// Sends SIGKILL: the node cannot say goodbye or flush anything.
     pub(crate) async fn kill(&mut self, name: &NodeName) -> anyhow::Result<()> {
+        disk::thaw(&self.scene.home(name));
         let (engine, cell) = (self.engine.clone(), self.scene.cell(name));
         let member = self.member(name)?;
         member.frozen = false;
@@ -225,6 +227,7 @@ impl Processes {
 
     /// Sends SIGTERM, and waits until the process has ended.
     pub(crate) async fn end(&mut self, name: &NodeName) -> anyhow::Result<()> {
+        disk::thaw(&self.scene.home(name));
         let (engine, cell) = (self.engine.clone(), self.scene.cell(name));
         let member = self.member(name)?;
         let Some(run) = &mut member.run else { return Ok(()) };

@@ -43,6 +43,7 @@ pub(super) fn is_deadly(fault: &Fault) -> bool {
         | Fault::Move
         | Fault::DamageLog { .. }
         | Fault::DiskFull
+        | Fault::Hangs
         | Fault::SlowDisk { .. }
         | Fault::Clock { .. } => false,
     }

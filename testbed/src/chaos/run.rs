@@ -293,6 +293,7 @@ fn touched(stage: &Stage, step: &Step) -> Option<Vec<NodeName>> {
             | Fault::Move
             | Fault::DamageLog { .. }
             | Fault::DiskFull
+            | Fault::Hangs
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. } => false,
         };

@@ -128,7 +128,7 @@ fn kinds(scene: &Scene) -> Vec<&'static str> {
 }
 
 /// Faults that do not work on every machine and backend, with what is missing here.
-fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 4] {
+fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 5] {
     let clock = match (processes::clock_library(), scene.backend) {
         (None, _) => Some("libfaketime is not installed"),
         // This machine's library may not be compatible with the C library of the image.
@@ -139,6 +139,7 @@ fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 4] {
     let damage = (voters(scene).len() < 3).then_some("fewer than three nodes can vote");
     [
         ("disk-full", full),
+        ("hangs", full.or_else(disk::lacks_loop)),
         ("slow-disk", disk::lacks_pace()),
         ("clock", clock),
         ("damage-log", damage),
@@ -198,6 +199,7 @@ fn aim(kind: &str, scene: &Scene, dice: &mut StdRng) -> (Fault, Vec<NodeName>) {
             let voter = dice.random_bool(0.5);
             (Fault::DiskFull, any(dice, voter))
         }
+        "hangs" => (Fault::Hangs, any(dice, true)),
         "slow-disk" => {
             let pace = Pace { operations: Some(dice.random_range(5..100)), bytes: None };
             (Fault::SlowDisk { pace }, any(dice, true))

@@ -49,6 +49,8 @@ enum Kind {
     DamageLog,
     /// Fill the disks.
     DiskFull,
+    /// Freeze the disks, so that no write returns.
+    Hangs,
     /// Slow the disks down: --delay for each read and write, or --rate in bytes per second.
     SlowDisk,
     /// Restart with clocks that run at another speed: --rate.
@@ -146,6 +148,7 @@ impl Arguments {
             Kind::Move => Fault::Move,
             Kind::DamageLog => Fault::DamageLog { delete: self.delete },
             Kind::DiskFull => Fault::DiskFull,
+            Kind::Hangs => Fault::Hangs,
             Kind::SlowDisk => Fault::SlowDisk { pace: self.pace()? },
             Kind::Clock => {
                 let rate = self.rate.unwrap_or(1.05);

@@ -163,6 +163,7 @@ impl Daemon {
                 disk::damage_log(&self.scene.home(name), *delete)
             }
             Fault::DiskFull => disk::fill(&self.scene.home(name)),
+            Fault::Hangs => disk::freeze(&self.scene.home(name)).await,
             Fault::SlowDisk { pace } => {
                 if let Some(why) = disk::lacks_pace() {
                     bail!("disks cannot be slowed down here: {why}");
@@ -224,11 +225,16 @@ impl Daemon {
                 }
                 Ok(())
             }
+            Fault::Hangs if !self.is_held("hangs", name) => {
+                disk::thaw(&self.scene.home(name));
+                Ok(())
+            }
             Fault::SlowDisk { .. } if !self.is_held("slow-disk", name) => {
                 processes.set_disk(name, None)
             }
             Fault::Pause
             | Fault::DiskFull
+            | Fault::Hangs
             | Fault::SlowDisk { .. }
             | Fault::ConnectorKill
             | Fault::Restart
