@@ -193,6 +193,40 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_relay_signs_only_reads_of_objects_below_the_prefix() {
+        let access = serde_json::json!({ "kind": "s3", "region": "eu", "credentials": "env" });
+        let origin = serde_json::json!({ "domain_name": "s3.test", "host": "s3.test", "origin_path": "/site", "access": access });
+        let site = serde_json::json!({ "name": "shop", "origins": [origin] });
+        let site: Distribution = serde_json::from_value(site).unwrap();
+        for (method, host, target, is_signed) in [
+            (Method::GET, "s3.test", "/site/a", true),
+            (Method::HEAD, "s3.test", "/site/a", true),
+            (Method::DELETE, "s3.test", "/site/a", false),
+            (Method::GET, "theirs.s3.test", "/site/a", false),
+            (Method::GET, "s3.test", "/site/../other/a", false),
+            (Method::GET, "s3.test", "/site/a?acl", false),
+            (Method::GET, "s3.test", "/site/?list-type=2", false),
+        ] {
+            let request = OriginRequest {
+                method,
+                tls: false,
+                host: Authority::parse(host).unwrap(),
+                forwarded_host: None,
+                target: target.into(),
+                headers: HeaderMap::new().into(),
+                body: Body::Empty,
+                websocket: None,
+                interim: None,
+                party: Default::default(),
+                site: None,
+                connection: None,
+            };
+            let operation = check_relayed(&site, &site.origins[0], &request);
+            assert_eq!(operation.is_some(), is_signed, "{} {host}{target}", request.method);
+        }
+    }
+
+    #[test]
     fn no_spelling_of_a_path_leaves_the_prefix() {
         for (target, expect) in [
             ("/site/a", true),
