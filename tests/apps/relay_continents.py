@@ -5,6 +5,7 @@ Its arguments are the program `testbed`, and the state directory of the running 
 
 import itertools
 import json
+import ssl
 import subprocess
 import sys
 import time
@@ -21,8 +22,14 @@ PORT = 28_002
 SITE = """
 [[site]]
 name = "site"
-origins = [{{ domain_name = "{origin}", keepalive_timeout_seconds = 1, direct = {direct} }}]
 default_cache_behavior = {{ bypass = {{ paths = ["/account"] }} }}
+
+[[site.origins]]
+domain_name = "{origin}"
+protocol_policy = "https-only"
+ca_file = "origin.pem"
+keepalive_timeout_seconds = 1
+direct = {direct}
 """
 PAUSE_SECONDS = 1.5
 
@@ -32,6 +39,18 @@ def reply(request):
     return Reply(body=request.body, headers={"Cache-Control": "private"})
 
 
+def secured(origin):
+    """Without TLS, a write that waits for its relay's confirmation would go direct."""
+    make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj=/CN=origin"
+    subprocess.run([*make.split(), "-out", "origin.pem", "-keyout", "origin.key"], check=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("origin.pem", "origin.key")
+    origin.socket = context.wrap_socket(
+        origin.socket, server_side=True, do_handshake_on_connect=False
+    )
+    return origin
+
+
 def main(testbed, state):
     def run(*arguments):
         command = [testbed, "--state", state, *arguments]
@@ -39,7 +58,7 @@ def main(testbed, state):
 
     scene = json.loads(Path(state, "scene.json").read_text())
     address = scene["origins"][0]["address"].split(":")[0]
-    origin = ScriptedOrigin(reply, PORT, address).start()
+    origin = secured(ScriptedOrigin(reply, PORT, address)).start()
     far = f"http://{scene['nodes'][2]['http']}"
     numbers = itertools.count()
 
