@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::evidence::{KeyPart, Sample};
-use model::sort::CollectTree;
 
 use crate::sameness::{PAIRS_MIN, Pairs, pairs};
 use crate::trace::{Request, Trace};
@@ -24,9 +23,9 @@ pub(crate) fn useless(trace: &Trace, fetches: &[&Request]) -> Vec<(KeyPart, Pair
         part.is_some_and(|part| !matches!(part, KeyPart::Vary(_) | KeyPart::Rest))
     };
     let all = fetches.iter().flat_map(|fetch| fetch.seen.values.iter().map(|(part, _)| *part));
-    let all: BTreeSet<u32> = all.collect_tree();
+    let all: BTreeSet<u32> = all.collect();
     let mut needed: BTreeSet<u32> =
-        all.iter().copied().filter(|one| !can_be_left_out(one)).collect_tree();
+        all.iter().copied().filter(|one| !can_be_left_out(one)).collect();
     for _ in 0..NEEDED_MAX {
         let found = by_part(fetches, &needed);
         let worst = found.iter().max_by(|one, two| {
@@ -73,5 +72,5 @@ fn differing(one: &Sample, two: &Sample) -> BTreeSet<u32> {
         let only = one.values.iter().filter(|value| !two.values.contains(value));
         only.map(|(part, _)| *part).collect()
     };
-    beyond(one, two).into_iter().chain(beyond(two, one)).collect_tree()
+    beyond(one, two).into_iter().chain(beyond(two, one)).collect()
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use model::DistributionName;
-use model::sort;
 
 /// Purges of one path after which it should have another name for each version.
 const SAME_MIN: usize = 10;
@@ -58,7 +57,7 @@ pub fn repetitions(purges: &[Purge]) -> Vec<Repetition> {
     let many = directories.iter().filter(|((_, path), count)| **count > PATHS_MAX && *path != "/");
     let many = many.map(|(path, count)| Repetition::Directory(purge(*path), *count));
     let mut found: Vec<Repetition> = same.chain(many).collect();
-    sort::by_key(&mut found, |one| std::cmp::Reverse(one.saved()));
+    found.sort_by_key(|one| std::cmp::Reverse(one.saved()));
     found
 }
 

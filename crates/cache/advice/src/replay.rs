@@ -8,7 +8,6 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use model::evidence::{KeyPart, Obstacle, Outcome, Room, Sample};
-use model::sort::CollectTree;
 
 use crate::change::Change;
 use crate::shelf::Shelf;
@@ -46,7 +45,7 @@ impl Rules {
             }
             rules
         };
-        trace.areas.keys().map(|number| (*number, of(number))).collect_tree()
+        trace.areas.keys().map(|number| (*number, of(number))).collect()
     }
 
     fn add(&mut self, change: &Change, known: &BTreeMap<u32, KeyPart>) {

@@ -4,7 +4,6 @@
 use std::slice;
 
 use model::evidence::{Evidence, KeyPart, Obstacle};
-use model::sort;
 
 use crate::change::Change;
 use crate::failures::{self, Failures};
@@ -119,7 +118,7 @@ type Scopes<'a> = Vec<(Scope, Vec<&'a Request>)>;
 /// The behaviors with many requests, then the directories that could have one of their own.
 fn scopes(trace: &Trace) -> Scopes<'_> {
     let mut busy = trace.busy_areas();
-    sort::by_key(&mut busy, |(_, count)| std::cmp::Reverse(*count));
+    busy.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let mut scopes: Vec<Scope> = Vec::new();
     let directories = busy.iter().take(DIRECTORIES_MAX);
     let directories = directories.filter_map(|(area, _)| Scope::of_directory(area));

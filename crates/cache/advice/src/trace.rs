@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use model::evidence::{self, Area, Evidence, KeyPart, Outcome, Room, Sample};
-use model::sort::CollectTree;
 
 /// Bytes that an object needs besides its body.
 const OBJECT_BYTES: u64 = 600;
@@ -86,7 +85,7 @@ impl Trace {
     /// The numbers of the areas that `covers` accepts.
     pub(crate) fn areas_where(&self, covers: impl Fn(&Area) -> bool) -> BTreeSet<u32> {
         let all = self.areas.iter().filter(|(_, area)| covers(area));
-        all.map(|(number, _)| *number).collect_tree()
+        all.map(|(number, _)| *number).collect()
     }
 }
 
@@ -146,7 +145,7 @@ fn weigh(at: usize, node: Evidence, halvings: u32, out: &mut Vec<Request>) -> (f
     kept.iter().for_each(|one| ends.entry(one.area).or_insert((one, one)).1 = one);
     let strata =
         ends.into_iter().map(|(area, (first, last))| (area, Stratum::between(first, last)));
-    let mut strata: BTreeMap<u32, Stratum> = strata.collect_tree();
+    let mut strata: BTreeMap<u32, Stratum> = strata.collect();
     let sum = |of: fn(&Stratum) -> f64| strata.values().map(of).sum::<f64>();
     let (total, hits) = (sum(|one| one.all.hits + one.all.others), sum(|one| one.all.hits));
     for sample in &kept {

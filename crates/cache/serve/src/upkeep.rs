@@ -9,7 +9,6 @@ use std::time::Duration;
 use control::shields::standby_key;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join3};
-use model::sort::CollectTree;
 use model::{NodeName, Tier};
 
 use crate::shields::Chosen;
@@ -97,5 +96,5 @@ fn shields(world: &World) -> BTreeMap<SearchKey, Chosen> {
     let state = world.ledger.state();
     let origins =
         state.distributions().flat_map(|site| site.origins.iter().map(|it| (&site.name, it)));
-    origins.map(|(site, it)| ((site.clone(), it.id.clone()), world.shields(it))).collect_tree()
+    origins.map(|(site, it)| ((site.clone(), it.id.clone()), world.shields(it))).collect()
 }

@@ -10,7 +10,6 @@ use caching::{Terms, Unstorable};
 use http::header::{COOKIE, LOCATION};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::explanation::ForwardedRequest;
-use model::sort::CollectTree;
 use model::{Distribution, Moment, Origin, RequestHeaders, Rule, Tier};
 use ports::account::Record;
 use ports::resolved::Resolved;
@@ -195,15 +194,14 @@ fn action(
 fn forwarded(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Option<ForwardedRequest> {
     let (origin, request, _) = origin::preview(world, resolved, outgoing)?;
     let sent = request.headers.into_map();
-    let headers: BTreeSet<_> = sent.keys().map(ToString::to_string).collect_tree();
+    let headers: BTreeSet<_> = sent.keys().map(ToString::to_string).collect();
     let lines = sent.get_all(COOKIE).iter();
     let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let name = |pair: &[u8]| {
         let end = pair.iter().position(|byte| *byte == b'=').unwrap_or(0);
         String::from_utf8_lossy(pair[..end].trim_ascii()).into_owned()
     };
-    let cookies: BTreeSet<_> =
-        pairs.filter(|it| !it.trim_ascii().is_empty()).map(name).collect_tree();
+    let cookies: BTreeSet<_> = pairs.filter(|it| !it.trim_ascii().is_empty()).map(name).collect();
     Some(ForwardedRequest {
         method: request.method.to_string(),
         server: server(origin, request.tls),

@@ -19,7 +19,6 @@ use futures_util::FutureExt;
 use model::limits::rollouts::{REHEARSAL_TIMEOUT, REHEARSALS_MAX, SITE_REHEARSALS_MAX};
 use model::rehearsal::{Findings, Group, Occurrences, RehearsalId};
 use model::resource::Key;
-use model::sort::CollectTree;
 use model::test_switches::{scaled, timeout_factor};
 use model::{Host, Path, evidence};
 use parking_lot::Mutex;
@@ -53,9 +52,9 @@ pub fn start_rehearsal(
 ) -> Result<(), String> {
     let current = Arc::clone(&edge.world.ledger.state());
     let candidate = Arc::new(current.preview(batch).map_err(|refusal| refusal.to_string())?);
-    let keys: BTreeSet<Key> = batch.changes.iter().map(Change::key).collect_tree();
+    let keys: BTreeSet<Key> = batch.changes.iter().map(Change::key).collect();
     let users = current.users_of(&keys).chain(candidate.users_of(&keys));
-    let names: BTreeSet<String> = users.map(|site| site.name().to_owned()).collect_tree();
+    let names: BTreeSet<String> = users.map(|site| site.name().to_owned()).collect();
     let (states, sites) = ([current, candidate], names.clone());
     let sandboxes = states.clone().map(|state| sandbox(edge, state, functions.clone()));
     let concerns = Box::new(move |host: &Host| {

@@ -14,7 +14,6 @@ use control::functions::Function;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::functions::{READY_MAX, THREADS_MAX, TIME_MAX, WAIT_MAX, WAITING_MAX};
-use model::sort::CollectTree;
 use model::{DefinitionName, LogPosition};
 use parking_lot::{Condvar, Mutex};
 use policy::function::Flaw;
@@ -155,7 +154,7 @@ impl Engine {
     /// What became of the calls of each function.
     pub fn counts(&self) -> BTreeMap<DefinitionName, Counts> {
         let records = self.shared.records.lock();
-        records.iter().map(|(name, record)| (name.clone(), record.counts)).collect_tree()
+        records.iter().map(|(name, record)| (name.clone(), record.counts)).collect()
     }
 }
 

@@ -14,7 +14,6 @@ use base64::engine::general_purpose::STANDARD;
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use model::limits::access::{ENCRYPTED_FIELD_BYTES_MAX, ENCRYPTED_FIELDS_MAX};
-use model::sort::CollectTree;
 use model::{FieldLevelEncryption, FormType};
 
 /// Why the fields of a body cannot be encrypted.
@@ -76,7 +75,7 @@ pub fn opened(body: &str, open: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> BTreeMap<S
         Ok(value) => json::texts(&value),
         Err(_) => form::pairs(body),
     };
-    pairs.into_iter().filter_map(|(name, written)| Some((name, text(&written)?))).collect_tree()
+    pairs.into_iter().filter_map(|(name, written)| Some((name, text(&written)?))).collect()
 }
 
 impl Sealer<'_> {

@@ -8,7 +8,7 @@ use control::State;
 use http::header::{CONTENT_TYPE, ETAG, HOST, IF_MATCH, LOCATION};
 use http::{HeaderName, HeaderValue, StatusCode};
 use manage::Session;
-use model::{Level, LogPosition, percent, sort};
+use model::{Level, LogPosition, percent};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -115,7 +115,7 @@ impl Page {
     /// Those of `ids` that are on this page, in their sorted order, and the marker of the next.
     pub(crate) fn of_sorted(&self, mut ids: Vec<String>) -> (Vec<String>, Option<String>) {
         ids.retain(|id| *id > self.marker);
-        sort::ascending(&mut ids);
+        ids.sort();
         self.cut(ids, String::clone)
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use control::{Change, Condition, Refusal, State};
 use model::resource::{Document, Key, Kind, Record, Resource, ResourceTags};
-use model::{Distribution, Right, sort};
+use model::{Distribution, Right};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -329,8 +329,8 @@ fn view<C: Config>(call: &Call<'_>, row: Resource) -> View<C> {
 fn comparable(document: &Document) -> Document {
     let Some(site) = document.as_distribution() else { return document.clone() };
     let mut site = Distribution::clone(site);
-    sort::by_key(&mut site.custom_error_responses, |custom| custom.error_code);
-    sort::ascending(&mut site.aliases);
+    site.custom_error_responses.sort_by_key(|custom| custom.error_code);
+    site.aliases.sort();
     site.http_version.get_or_insert_default();
     site.viewer_certificate.get_or_insert_default();
     site.into()

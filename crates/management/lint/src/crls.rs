@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use model::Distribution;
 use model::distribution::Misfit;
-use model::sort::{self, CollectTree};
 use x509_parser::parse_x509_crl;
 use x509_parser::pem::Pem;
 use x509_parser::time::ASN1Time;
@@ -52,9 +51,9 @@ fn seconds(time: ASN1Time) -> u64 {
 }
 
 fn latest(mut all: Vec<(String, Range<u64>)>) -> BTreeMap<String, Range<u64>> {
-    sort::by(&mut all, |one, other| (&other.0, other.1.end).cmp(&(&one.0, one.1.end)));
+    all.sort_by(|one, other| (&other.0, other.1.end).cmp(&(&one.0, one.1.end)));
     all.dedup_by(|one, other| one.0 == other.0);
-    all.into_iter().collect_tree()
+    all.into_iter().collect()
 }
 
 /// Refuses a CRL that edges cannot read, since they would then refuse every certificate.

@@ -31,7 +31,6 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use model::address_set::BLOCKED;
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
-use model::sort::CollectTree;
 use model::{CacheBehavior, Definitions, Distribution};
 
 pub use behavior_guards::{Guard, HiddenGuard, hidden_guards, pattern};
@@ -106,7 +105,7 @@ pub fn definitions(given: &Definitions) -> Vec<Warning> {
 /// A warning for each list in `definitions` that none of `sites` uses.
 pub fn unused_lists(definitions: &[Document], sites: &[Document]) -> Vec<String> {
     let used: BTreeSet<Key> =
-        sites.iter().flat_map(Document::references).map(|it| it.target).collect_tree();
+        sites.iter().flat_map(Document::references).map(|it| it.target).collect();
     let warning = |list: &Document| {
         let name = list.name();
         let rule = match list.kind() {

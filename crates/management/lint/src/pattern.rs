@@ -3,8 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use model::sort::CollectTree;
-
 /// Sets of positions that [`covers`] follows before it gives up. Patterns without `?` need few.
 const STATES_MAX: usize = 64;
 
@@ -22,7 +20,7 @@ pub fn covers(wide: &str, narrow: &str) -> bool {
     let mut states = BTreeSet::from([closed(wide, vec![0])]);
     for token in bytes(narrow) {
         let read = |states: &BTreeSet<State>, byte| -> BTreeSet<State> {
-            states.iter().map(|state| step(wide, state, byte)).collect_tree()
+            states.iter().map(|state| step(wide, state, byte)).collect()
         };
         match token {
             b'*' => {

@@ -7,7 +7,6 @@ use control::TokenError;
 use follow::join_all;
 use follow::nodes::Nodes;
 use model::NodeName;
-use model::sort;
 use model::token::SigningSecret;
 use wire::cloudfront::{KeepRegisteredKeys, KeepSecrets, SignedRequest, SignedResponse};
 use wire::query::QueryError;
@@ -53,7 +52,7 @@ impl Manager {
         let me = self.0.log.state().member(&self.0.me.name).unwrap_or(&self.0.me).clone();
         let mut others: Vec<_> = voters(self.0.members.peers()).collect();
         others.retain(|peer| peer.name != me.name);
-        sort::by_key(&mut others, |peer| (peer.leads.is_none(), peer.region != me.region));
+        others.sort_by_key(|peer| (peer.leads.is_none(), peer.region != me.region));
         for voter in others {
             match self.0.nodes.ask(&voter.name, request).await {
                 Ok(Some(response)) => return Ok(response),

@@ -7,7 +7,6 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use control::{State, VersionedDocument};
 use model::resource::{Kind, Resource};
-use model::sort::CollectTree;
 use serde_json::value::RawValue;
 use wire::backup::{ExportError, ExportKeys};
 use wire::enrol::SigningKey;
@@ -46,8 +45,8 @@ impl Session {
             time,
             log_position: state.applied().to_string(),
             resources,
-            stores: stores.collect_tree(),
-            address_sets: sets.filter(|(_, entries)| !entries.is_empty()).collect_tree(),
+            stores: stores.collect(),
+            address_sets: sets.filter(|(_, entries)| !entries.is_empty()).collect(),
             acme_account: state.acme().account().map(|account| account.thumbprint.clone()),
             private_keys: [].into(),
             ca,

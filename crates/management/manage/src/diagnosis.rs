@@ -14,7 +14,6 @@ use std::fmt;
 use std::time::Duration;
 
 use model::origin::ORIGIN_ID;
-use model::sort::{self, CollectTree};
 use model::traffic::{Counts, Period, Refusals};
 use model::{DistributionName, Region};
 use wire::site_errors::{SiteErrors, WINDOW_SECONDS};
@@ -298,7 +297,7 @@ pub fn diagnose(nodes: &[Figures<'_>], setup: &Setup, now: u64) -> Diagnosis {
     let is_listed =
         |site: &str| problems.iter().any(|it| it.id.strip_prefix("errors/") == Some(site));
     let doubtful = runs.keys().filter(|site| !is_listed(site)).map(|it| (*it).to_owned());
-    let doubtful = doubtful.collect_tree();
+    let doubtful = doubtful.collect();
     let answering = answering(nodes, now);
     let silent = nodes.iter().filter(|node| node.periods.is_none());
     Diagnosis {
@@ -328,7 +327,7 @@ fn down(nodes: &[Figures<'_>], answering: &BTreeMap<String, u64>) -> BTreeSet<St
         *errors.entry(name).or_default() += later.map(|it| it.errors).sum::<u32>();
     }
     errors.retain(|_, errors| *errors >= DOWN_ERRORS_MIN);
-    errors.into_keys().map(ToString::to_string).collect_tree()
+    errors.into_keys().map(ToString::to_string).collect()
 }
 
 /// The present runs of errors, by site. Those of a candidate have ended with its rollback.
@@ -341,7 +340,7 @@ fn error_runs<'a>(nodes: &[Figures<'a>], setup: &Setup, now: u64) -> BTreeMap<&'
         let from = now.saturating_sub(WINDOW_SECONDS).max(setup.rolled_back_at(name));
         Some((name, ErrorRun::of(&nodes, from)?))
     });
-    runs.collect_tree()
+    runs.collect()
 }
 
 /// Makes the errors of each site the detail of their cause, or else a problem of their own.
@@ -404,7 +403,7 @@ fn outages(nodes: &[Figures<'_>], setup: &Setup, now: u64) -> Vec<Trouble> {
         let rolled_back = setup.rolled_back_at(&it.distribution);
         rolled_back == 0 || now >= rolled_back + CANDIDATE_SECONDS
     });
-    sort::by_key(&mut all, |outage| (&outage.distribution, &outage.origin, outage.since));
+    all.sort_by_key(|outage| (&outage.distribution, &outage.origin, outage.since));
     all.dedup_by_key(|outage| (&outage.distribution, &outage.origin));
     all.into_iter().map(|it| Trouble::Origin(it.clone(), setup.describe(it))).collect()
 }
@@ -412,7 +411,7 @@ fn outages(nodes: &[Figures<'_>], setup: &Setup, now: u64) -> Vec<Trouble> {
 /// The failing functions; each once, since the first node has seen it.
 fn functions(nodes: &[Figures<'_>]) -> Vec<Trouble> {
     let mut all: Vec<&(String, u64)> = nodes.iter().flat_map(|node| node.functions).collect();
-    sort::ascending(&mut all);
+    all.sort();
     all.dedup_by_key(|(name, _)| name.as_str());
     let trouble = |(name, since): &(String, u64)| {
         let (name, since) = (name.clone(), *since);
@@ -433,7 +432,7 @@ fn silent(nodes: &[Figures<'_>]) -> Vec<Trouble> {
         false => node.node.to_owned(),
     };
     let mut names: Vec<String> = nodes.iter().filter(is_silent).map(name).collect();
-    sort::ascending(&mut names);
+    names.sort();
     names.dedup();
     names.into_iter().map(Trouble::Silence).collect()
 }
@@ -447,7 +446,7 @@ fn is_many(some: u64, counts: &Counts) -> bool {
 fn since(nodes: &[&Figures<'_>], mut is_so: impl FnMut(&Period) -> bool) -> Option<u64> {
     let mut all: Vec<Period> =
         nodes.iter().filter_map(|node| node.periods).flatten().copied().collect();
-    sort::by_key(&mut all, |period| period.began);
+    all.sort_by_key(|period| period.began);
     let last = all.last()?.began;
     let mut since = None;
     for same in all.chunk_by(|one, other| one.began == other.began) {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use model::redirect_list::{ListedRedirect, RedirectList};
 use model::resource::Document;
-use model::sort;
 use serde_json::Value;
 
 /// Characters that are shown of a text with several lines, such as a certificate or code.
@@ -169,7 +168,7 @@ fn printed(value: &Value) -> String {
         Value::Object(table) => {
             // A rule begins with its conditions, if it has any.
             let mut set = Vec::from_iter(table.iter().filter(|(_, value)| !value.is_null()));
-            sort::by_key(&mut set, |(key, _)| *key != "when");
+            set.sort_by_key(|(key, _)| *key != "when");
             let pairs = set.iter().map(|(key, it)| format!("{} = {}", toml_key(key), printed(it)));
             let pairs = Vec::from_iter(pairs.filter(|pair| pair != "when = {}")).join(", ");
             if pairs.is_empty() { "{}".to_owned() } else { format!("{{ {pairs} }}") }

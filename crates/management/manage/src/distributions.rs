@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use control::{Change, Refusal, Site};
 use model::resource::{self, Document, Kind};
-use model::sort::CollectTree;
 use model::{Definition, Distribution, DistributionName, Level, Right};
 
 use crate::error::Error;
@@ -47,7 +46,7 @@ impl Session {
             warnings.extend(one.as_distribution().and_then(|site| lost_via(&state, site)));
             (!warnings.is_empty()).then(|| (one.name().to_owned(), warnings))
         });
-        Ok(Distributions { distributions, warnings: warnings.collect_tree() })
+        Ok(Distributions { distributions, warnings: warnings.collect() })
     }
 
     /// The first `limit` names.

@@ -2,7 +2,6 @@
 
 use control::{Batch, Change, Condition, Refusal};
 use model::limits::functions::CODE_BYTES_MAX;
-use model::sort::CollectTree;
 use model::{Definition, DefinitionName, FunctionCode, FunctionStages};
 
 use crate::error::Error;
@@ -64,7 +63,7 @@ impl Session {
         let values =
             state.store(&name).ok_or(Refusal::NoSuchDefinition(Definition::Store(name)))?;
         let values = values.iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
-        Ok(StoreContent { values: values.collect_tree() })
+        Ok(StoreContent { values: values.collect() })
     }
 
     /// Sets or removes values of a store, which is created if it does not exist.

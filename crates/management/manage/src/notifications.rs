@@ -15,7 +15,7 @@ use follow::join_all;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::resource::{Document, Key, Kind};
-use model::sort::{self, CollectTree};
+use model::sort;
 use model::{DistributionName, NodeName, Notification};
 use wire::incidents::{Deliver, DeliveryError, Message, ProblemIds, SyncIncidents};
 use wire::report::{GetReport, Json, Section};
@@ -139,7 +139,7 @@ impl Session {
     async fn diagnose_for_all(&self, watched: Vec<DistributionName>) -> Diagnosis {
         let diagnosis = self.diagnosis(watched).boxed().await;
         let ids = diagnosis.problems.iter().map(|it| (it.id.clone(), it.distribution.clone()));
-        self.observed().problems = ids.collect_tree();
+        self.observed().problems = ids.collect();
         diagnosis
     }
 
@@ -158,7 +158,7 @@ impl Session {
     fn senders(&self) -> Vec<NodeName> {
         let able = self.members.peers().into_iter().filter(|it| it.alive);
         let mut names = Vec::from_iter(able.map(|peer| peer.name));
-        sort::ascending(&mut names);
+        names.sort();
         names
     }
 
@@ -269,7 +269,7 @@ impl Sender {
                 format!("the {url} of the notification {name} fails: {}", it.cause),
             )
         };
-        failing.map(problem).collect_tree()
+        failing.map(problem).collect()
     }
 }
 

@@ -12,7 +12,6 @@ use follow::nodes::Responses;
 use follow::{Found, Progressed};
 use model::cloudfront::InvalidationBatch;
 use model::limits::{INVALIDATIONS_LISTED_MAX, PURGE_WAIT, SCOPES_MAX, SUBMIT};
-use model::sort::CollectTree;
 use model::{Distribution, Effect, Invalidation, Level, LogPosition, Scope, WhenFenced};
 use wire::caches::{CountPurge, PlanPurge};
 use wire::query::Query;
@@ -188,7 +187,7 @@ pub(crate) fn of_changes(
     let mut scopes = Vec::new();
     scopes::read_all("purge", paths, Scope::parse, &mut scopes)?;
     let deletions = changes.iter().filter(|change| change.document().is_none());
-    let deleted: BTreeSet<_> = deletions.map(Change::key).collect_tree();
+    let deleted: BTreeSet<_> = deletions.map(Change::key).collect();
     let changed = changes.iter().map(Change::key).collect();
     let sites = state.users_of(&changed).filter(|site| !deleted.contains(&site.key()));
     let purge = |site: &Distribution| {

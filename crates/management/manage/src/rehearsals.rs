@@ -10,7 +10,7 @@ use model::evidence::{Area, Evidence};
 use model::limits::COMMAND_BYTES_MAX;
 use model::limits::rollouts::{REHEARSAL_SAMPLES_MAX, REHEARSAL_TIMEOUT};
 use model::rehearsal::{FindingKind, Findings, RehearsalId, Severity};
-use model::{NodeName, Tier, sort};
+use model::{NodeName, Tier};
 use wire::query::Query;
 use wire::rollouts::{EndRehearsal, GetFindings, RehearsedSamples, StartRehearsal};
 
@@ -86,7 +86,7 @@ impl Session {
             percent: current - candidate,
             examples: Vec::new(),
         }));
-        sort::by_key(&mut report.findings, |finding| finding.severity);
+        report.findings.sort_by_key(|finding| finding.severity);
         Ok(report)
     }
 

@@ -9,7 +9,6 @@ use control::addresses::AddressChange;
 use control::owners::{Assignment, Sites};
 use control::{Batch, Change, Command, Restore, State, VersionedDocument};
 use model::resource::{Document, Key, Kind};
-use model::sort::CollectTree;
 use model::{CertificateOrigin, DefinitionName, Level, Sealed, SecretName};
 
 use crate::error::Error;
@@ -197,7 +196,7 @@ fn values(
             all.chain(set.map(|(key, value)| (key.clone(), Some(value.clone())))).collect();
         (!all.is_empty()).then(|| (name.clone(), all))
     };
-    backup.stores.iter().filter_map(of_store).collect_tree()
+    backup.stores.iter().filter_map(of_store).collect()
 }
 
 /// The entries are added to those that a set has: a restore unblocks nobody.

@@ -10,7 +10,6 @@ use follow::join_all;
 use follow::nodes::Responses;
 use model::resource::Key;
 use model::rollout::{Comparison, HEADER, Plan, RolloutId, Stage};
-use model::sort::CollectTree;
 use model::{DistributionName, Right, Tier};
 use wire::query::QueryError;
 use wire::report::{GetReport, Section};
@@ -195,10 +194,8 @@ impl Session {
         };
         let secret = || format!("{HEADER}: {}", state.rollout_secret(rollout.id));
         shown.header = self.token.has(Right::Write).then(secret);
-        shown.figures = counts
-            .iter()
-            .map(|(name, it)| (name.to_string(), RolloutFigures::of(it)))
-            .collect_tree();
+        shown.figures =
+            counts.iter().map(|(name, it)| (name.to_string(), RolloutFigures::of(it))).collect();
         shown
     }
 }

@@ -6,7 +6,6 @@ use std::fmt::Display;
 
 use model::behavior::PathPattern;
 use model::duration;
-use model::sort;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
@@ -91,7 +90,7 @@ fn cache(site: &mut DeTable<'_>) -> Result<(), Unusable> {
         DeValue::Table(table) => table.clone().into_iter().collect(),
         _ => vec![(key("*", &span), given)],
     };
-    sort::by_key(&mut entries, |(pattern, _)| Reverse(pattern.get_ref().replace('*', "").len()));
+    entries.sort_by_key(|(pattern, _)| Reverse(pattern.get_ref().replace('*', "").len()));
     let mut rules = DeArray::new();
     for (pattern, ttl) in entries {
         let refuse = |problem: &dyn Display| {

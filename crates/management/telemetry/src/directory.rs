@@ -11,7 +11,6 @@ use std::time::{Duration, SystemTime};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use model::date::utc;
-use model::sort;
 
 /// Levels of directories below it that prefixes can make.
 const DEPTH_MAX: usize = 16;
@@ -62,7 +61,7 @@ impl Directory {
     /// Deletes the oldest files until the others are small enough together. Returns how many.
     pub(crate) fn make_room(&self) -> usize {
         let mut found = self.find();
-        sort::by_key(&mut found, |file| file.changed);
+        found.sort_by_key(|file| file.changed);
         let mut bytes: u64 = found.iter().map(|file| file.bytes).sum();
         let mut deleted = 0;
         for file in found {

@@ -16,7 +16,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use model::evidence::{self, Area, Counts, Evidence, KeyPart, Outcome, Room, Sample};
-use model::sort::CollectTree;
 use model::{CacheKey, Distribution, DistributionName, Moment, Path};
 use parking_lot::{Mutex, MutexGuard};
 use ports::Account;
@@ -321,7 +320,7 @@ impl Inside {
         if !is_same {
             let is_theirs = |area: &Area| area.distribution == distribution.name;
             let areas = self.areas.0.iter().filter(|(_, (area, ..))| is_theirs(area));
-            let areas: BTreeSet<u32> = areas.map(|(number, _)| *number).collect_tree();
+            let areas: BTreeSet<u32> = areas.map(|(number, _)| *number).collect();
             self.samples.retain(|sample| !areas.contains(&sample.area));
             self.latest.clear();
         }

@@ -9,7 +9,6 @@ use imbl::{OrdMap, Vector};
 use model::LogPosition;
 use model::limits::management::AUDIT_BYTES_MAX;
 use model::resource::{Key, Kind};
-use model::sort;
 use serde::{Deserialize, Serialize};
 
 use crate::command::Actor;
@@ -73,7 +72,7 @@ impl Trail {
     pub(crate) fn after(&self, position: LogPosition) -> Vec<&Entry> {
         let rings = [&self.changes, &self.purges].into_iter();
         let mut entries: Vec<_> = rings.flat_map(|ring| ring.after(position)).collect();
-        sort::by_key(&mut entries, |entry| entry.position);
+        entries.sort_by_key(|entry| entry.position);
         entries
     }
 

@@ -14,7 +14,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use model::sort::CollectTree;
 use model::test_switches::unknown_key;
 use model::{Definitions, Distribution};
 use serde::de::{DeserializeOwned, Error as _};
@@ -189,7 +188,7 @@ impl Said {
         match value {
             Value::Object(table) => {
                 let said = table.into_iter().filter(|(_, value)| !value.is_null());
-                Said::Table(said.map(|(key, value)| (key, Said::of(value))).collect_tree())
+                Said::Table(said.map(|(key, value)| (key, Said::of(value))).collect())
             }
             Value::Array(list) => Said::List(list.into_iter().map(Said::of).collect()),
             Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {

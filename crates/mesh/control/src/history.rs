@@ -8,7 +8,6 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use model::limits::management::{HISTORY_BYTES_MAX, VERSIONS_MAX};
 use model::resource::{Key, Record, ResourceTags};
-use model::sort::CollectTree;
 use serde::{Deserialize, Serialize};
 
 use crate::document::any::VersionedDocument;
@@ -73,7 +72,7 @@ impl History {
     /// `bytes_max`. Returns the resources that have lost any.
     pub(crate) fn limit(&mut self, keys: Vec<Key>, bytes_max: usize) -> Vec<Key> {
         let sized = keys.into_iter().map(|key| (size(self.of(&key)), key));
-        let mut by_bytes: BTreeSet<(usize, Key)> = sized.collect_tree();
+        let mut by_bytes: BTreeSet<(usize, Key)> = sized.collect();
         let mut bytes: usize = by_bytes.iter().map(|(bytes, _)| bytes).sum();
         let mut trimmed = Vec::new();
         while bytes > bytes_max

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use model::cloudfront::InvalidationBatch;
 use model::limits::management::{INVALIDATION_BATCHES_BYTES_MAX, INVALIDATION_BATCHES_MAX};
-use model::sort::CollectTree;
 use model::{DistributionName, LogPosition};
 use serde::{Deserialize, Serialize};
 
@@ -91,7 +90,7 @@ impl From<Stored> for InvalidationBatches {
 
 impl From<InvalidationBatches> for Stored {
     fn from(batches: InvalidationBatches) -> Stored {
-        batches.0.into_iter().map(|(name, list)| (name, list.entries.clone())).collect_tree()
+        batches.0.into_iter().map(|(name, list)| (name, list.entries.clone())).collect()
     }
 }
 

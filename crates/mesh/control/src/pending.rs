@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::limits::{CHANGES_QUEUED_MAX, SCOPES_MAX};
-use model::sort::CollectTree;
 use model::{Attributes, DistributionName, Effect, Guessed, Invalidation, Secret, Tags};
 
 use crate::changes::{Changed, Prefix, url_mark};
@@ -137,7 +136,7 @@ impl Pending {
     /// The distributions with the change of only one response.
     pub fn changed_once(&self) -> BTreeSet<DistributionName> {
         let once = self.distributions.iter().filter(|(_, marks)| marks.changes == 1);
-        once.map(|(name, _)| name.clone()).collect_tree()
+        once.map(|(name, _)| name.clone()).collect()
     }
 
     /// The commands that log them: one for all marks, and one for each distribution with prefixes.

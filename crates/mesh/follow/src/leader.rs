@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use model::NodeName;
-use model::sort;
 
 use crate::Follow;
 
@@ -23,7 +22,7 @@ pub(crate) fn toward_leader(node: &Follow) -> Vec<NodeName> {
     let mut found: Vec<NodeName> = Vec::new();
     let known = peers.iter().filter(|peer| Some(peer.instance) == role.leader);
     let mut leading: Vec<_> = peers.iter().filter(|peer| peer.leads.is_some()).collect();
-    sort::by_key(&mut leading, |peer| std::cmp::Reverse(peer.leads));
+    leading.sort_by_key(|peer| std::cmp::Reverse(peer.leads));
     let voting = peers.iter().filter(|peer| peer.votes);
     let alive = known.chain(leading).chain(voting).filter(|peer| peer.alive);
     let names = alive.map(|peer| peer.name.clone()).chain(node.seeds());

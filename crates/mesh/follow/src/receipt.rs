@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
-use model::sort::{self, CollectTree};
 use model::{Level, LogPosition, Moment, NodeName};
 use wire::log::Progressed;
 
@@ -87,7 +86,7 @@ fn behind(node: &Follow, position: LogPosition) -> (Vec<NodeName>, Vec<NodeName>
     }
     let peers = node.members.peers();
     let alive: BTreeSet<&NodeName> =
-        peers.iter().filter(|peer| peer.alive).map(|peer| &peer.name).collect_tree();
+        peers.iter().filter(|peer| peer.alive).map(|peer| &peer.name).collect();
     behind.into_iter().partition(|name| alive.contains(name))
 }
 
@@ -96,7 +95,7 @@ fn write(node: &Follow, position: LogPosition, began: Began) -> Progressed {
     let holdouts = node.holdouts(position);
     let fenced = node.fence.fenced() >= position && holdouts.is_empty();
     silent.extend(holdouts.into_iter().filter(|name| !pending.contains(name)));
-    sort::ascending(&mut silent);
+    silent.sort();
     silent.dedup();
     let level = match (fenced, pending.is_empty()) {
         (true, _) => Level::Fenced,
@@ -107,7 +106,7 @@ fn write(node: &Follow, position: LogPosition, began: Began) -> Progressed {
     if fenced {
         expired.append(&mut pending);
         expired.append(&mut silent);
-        sort::ascending(&mut expired);
+        expired.sort();
     }
     let (_, fenced_at) = node.fence.times(position);
     let fenced_at = fenced_at.filter(|_| fenced && began.is_known);

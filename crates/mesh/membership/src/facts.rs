@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use chitchat::{Chitchat, ChitchatId, NodeState};
 use control::State;
-use model::sort::CollectTree;
 use model::test_switches::scaled;
 use model::{Instance, Moment, NodeName};
 use wire::gossip::Facts;
@@ -77,7 +76,7 @@ impl Listener {
         memory: Memory,
         now: Moment,
     ) -> Hearsay {
-        let live: BTreeSet<&ChitchatId> = chitchat.live_nodes().collect_tree();
+        let live: BTreeSet<&ChitchatId> = chitchat.live_nodes().collect();
         let is_small = roster.roster().count() <= SMALL_MESH_MEMBERS;
         let mut beats = BTreeMap::new();
         let mut heard = match memory {

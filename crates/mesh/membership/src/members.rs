@@ -12,7 +12,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use follow::Replica;
 use model::limits::{GOSSIP_BYTES_MAX, GOSSIP_QUEUED_MAX};
-use model::sort::CollectTree;
 use model::{Moment, NodeName};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -86,7 +85,7 @@ impl Gossip {
         let others = heard
             .iter()
             .map(|(name, heard)| (name.clone(), (heard.facts.clone(), heard.sign.live)));
-        others.chain([own]).collect_tree()
+        others.chain([own]).collect()
     }
 
     /// The facts that this node publishes.

@@ -15,7 +15,7 @@ use machine::Machine;
 use membership::Neighbours;
 use model::limits::TICKET_KEY_EVERY;
 use model::ticket_key::{TicketKey, TicketKeys};
-use model::{NodeName, Tier, sort};
+use model::{NodeName, Tier};
 use ports::Members;
 use transport::{Links, Target};
 use wire::hello::Kind;
@@ -66,7 +66,7 @@ pub async fn keep(keys: Arc<SessionKeys>, links: Links, neighbours: Arc<Neighbou
 /// before it sees the others, and it would displace one that viewers' tickets need.
 fn merge(answers: &[TicketKeys]) -> TicketKeys {
     let mut all = Vec::from_iter(answers.iter().flat_map(TicketKeys::all).cloned());
-    sort::ascending(&mut all);
+    all.sort();
     all.dedup_by(|later, kept| later.drawn_at - kept.drawn_at < TICKET_KEY_EVERY.as_secs());
     TicketKeys::default().with(all)
 }
@@ -78,7 +78,7 @@ fn other_edges(neighbours: &Neighbours, me: &NodeName) -> Vec<NodeName> {
     let edges = members.filter(|member| member.tiers.contains(Tier::Edge) && member.name != *me);
     let living = edges.map(|member| &member.name).filter(|name| mesh.lives(name));
     let mut names = Vec::from_iter(living.cloned());
-    sort::ascending(&mut names);
+    names.sort();
     names
 }
 

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use model::sort::{self, CollectTree};
 use model::{Member, NodeName, Region};
 
 /// The RTT up to which a new node enters the region of another. A miss pays it once more, on its
@@ -57,7 +56,7 @@ pub fn interleave<'a, T>(
     let mut counts = BTreeMap::new();
     let rank = |item| (*counts.entry(region(&item)).and_modify(|n| *n += 1).or_insert(0), item);
     let mut ranked: Vec<(usize, T)> = items.into_iter().map(rank).collect();
-    sort::by_key(&mut ranked, |(round, _)| *round);
+    ranked.sort_by_key(|(round, _)| *round);
     ranked.into_iter().map(|(_, item)| item).collect()
 }
 
@@ -67,7 +66,7 @@ pub fn by_relevance<'a>(
     own: &Region,
     mut peers: Vec<(&'a Member, Duration)>,
 ) -> Vec<(&'a Member, Duration)> {
-    sort::by_key(&mut peers, |(_, rtt)| rtt.as_millis());
+    peers.sort_by_key(|(_, rtt)| rtt.as_millis());
     let farthest = peers.iter().rposition(|(peer, _)| peer.region == *own);
     let farthest = farthest.map(|at| peers.remove(at));
     farthest.into_iter().chain(interleave(peers, |&(peer, _)| &peer.region)).collect()
@@ -76,19 +75,19 @@ pub fn by_relevance<'a>(
 /// The lowest RTT between the nodes of each two regions.
 pub fn between<'a>(distances: &[Distance<'a>]) -> BTreeMap<[&'a Region; 2], Duration> {
     let lowest = lowest_by(distances, |member| &member.region).into_iter();
-    lowest.filter(|([one, other], _)| one != other).map(|(pair, it)| (pair, it.rtt)).collect_tree()
+    lowest.filter(|([one, other], _)| one != other).map(|(pair, it)| (pair, it.rtt)).collect()
 }
 
 /// For each of `regions` whose nodes are far apart, the node that should move first.
 pub fn outliers<'a>(distances: &[Distance<'a>], regions: &BTreeSet<&Region>) -> Vec<Outlier<'a>> {
     let mut pairs: Vec<_> = lowest_by(distances, |member| &member.name).into_values().collect();
-    sort::by_key(&mut pairs, |pair| pair.rtt);
+    pairs.sort_by_key(|pair| pair.rtt);
     let is_far = |it: &&Distance<'a>| it.rtt > FAR && it.ends[0].region == it.ends[1].region;
     let widest: BTreeMap<_, _> =
-        pairs.iter().filter(is_far).map(|pair| (&pair.ends[0].region, *pair)).collect_tree();
+        pairs.iter().filter(is_far).map(|pair| (&pair.ends[0].region, *pair)).collect();
     let outlier = |Distance { mut ends, rtt }: Distance<'a>| {
         // The node with a better place moves, or else that with fewer neighbours, or the newer one.
-        sort::by_cached_key(&mut ends, |&node| {
+        ends.sort_by_cached_key(|&node| {
             let (neighbours, nearby) = surroundings(node, &pairs);
             (nearby.is_some(), Reverse(neighbours), node.name.as_str().len(), &node.name)
         });
@@ -116,7 +115,7 @@ fn lowest_by<'a, K: Ord>(
     let mut lowest = BTreeMap::new();
     for distance in distances {
         let mut pair = distance.ends.map(key);
-        sort::ascending(&mut pair);
+        pair.sort();
         let known = lowest.entry(pair).or_insert(*distance);
         if distance.rtt < known.rtt {
             *known = *distance;

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use model::limits::MEMBERS_MAX;
-use model::{LogPosition, Member, NodeName, Region, Tier, sort};
+use model::{LogPosition, Member, NodeName, Region, Tier};
 
 use crate::seat::Seat;
 use crate::weighted::{WeightedRing, Weights};
@@ -39,7 +39,7 @@ impl View {
         weights: Weights,
     ) -> View {
         let mut members: Vec<Member> = members.into_iter().collect();
-        sort::by(&mut members, |a, b| (&a.name, a.instance).cmp(&(&b.name, b.instance)));
+        members.sort_by(|a, b| (&a.name, a.instance).cmp(&(&b.name, b.instance)));
         members.dedup_by(|later, first| later.name == first.name);
         members.truncate(MEMBERS_MAX);
 

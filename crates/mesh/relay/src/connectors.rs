@@ -19,7 +19,7 @@ use futures_util::{FutureExt, StreamExt};
 use machine::Machine;
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
 use model::resource::{Document, Kind};
-use model::sort::{self, CollectTree};
+use model::sort;
 use model::{DefinitionName, DistributionName, Member, Moment, NodeName, Tier, TokenSecret};
 use parking_lot::Mutex;
 use transport::pipe::Pipe;
@@ -118,7 +118,7 @@ impl Connectors {
         let near = self.rtt(tunnel).unwrap_or_default() * 2 + NOTICEABLE;
         let mut all = self.of(tunnel);
         // A connector that has dialled again closes its older connection once that is unused.
-        let latest: BTreeMap<_, _> = all.iter().map(|it| (it.id, it.clone())).collect_tree();
+        let latest: BTreeMap<_, _> = all.iter().map(|it| (it.id, it.clone())).collect();
         all.retain(|it| Arc::ptr_eq(it, &latest[&it.id]));
         all.sort_by_cached_key(|it| (it.state(), it.link.lowest_rtt() > near, it.connections()));
         all
@@ -205,7 +205,7 @@ impl Connectors {
         let counts = |it: &Announce| it.tunnel.as_str() == tunnel && it.node != self.me;
         let announced = self.announced.lock();
         let recent = announced.iter().filter(|(it, until)| now < *until && counts(it));
-        recent.map(|(it, _)| it.node.clone()).collect_tree()
+        recent.map(|(it, _)| it.node.clone()).collect()
     }
 
     /// The marks of the tunnels, for gossip.

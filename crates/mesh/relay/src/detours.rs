@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use machine::Machine;
 use model::limits::HANDSHAKE;
-use model::{Moment, NodeName, sort};
+use model::{Moment, NodeName};
 use parking_lot::Mutex;
 use transport::pipe::{self, Duplex, Pipe};
 use transport::{Channel, Target};
@@ -121,7 +121,7 @@ impl Relay {
             is_other && it.alive && it.tiers.may_vote()
         });
         let mut able = Vec::from_iter(able.map(|it| it.name).filter(|it| !self.pauses.has(it)));
-        sort::by_cached_key(&mut able, |it| self.links.lowest_rtt(it).unwrap_or(Duration::MAX));
+        able.sort_by_cached_key(|it| self.links.lowest_rtt(it).unwrap_or(Duration::MAX));
         able.truncate(ASKED_MAX);
         able
     }

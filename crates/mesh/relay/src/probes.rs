@@ -6,7 +6,7 @@ use std::time::Duration;
 use follow::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use model::{Member, NodeName, Origin, Tier, sort};
+use model::{Member, NodeName, Origin, Tier};
 use origins::Outbound;
 use ports::Members;
 use wire::origins::{Endpoint, GetFallbacks, ProbeOrigin, uses_tls_at};
@@ -96,9 +96,7 @@ impl Relay {
         let mesh = self.neighbours.mesh();
         let able = state.roster().filter(|it| mesh.lives(&it.name) && may_connect(it, origin));
         let mut able: Vec<&Member> = able.collect();
-        sort::by_cached_key(&mut able, |it| {
-            (!it.tiers.contains(Tier::Shield), rand::random::<u32>())
-        });
+        able.sort_by_cached_key(|it| (!it.tiers.contains(Tier::Shield), rand::random::<u32>()));
         let region = self.member().region;
         let (near, mut far): (Vec<_>, Vec<_>) =
             able.into_iter().partition(|it| it.region == region);

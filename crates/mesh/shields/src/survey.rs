@@ -13,7 +13,7 @@ use flow::nearest::{Nearest, is_proxied};
 use follow::Follow;
 use follow::join_all;
 use model::limits::SUBMIT;
-use model::{DistributionName, Level, Member, NodeName, Origin, Region, Tier, sort};
+use model::{DistributionName, Level, Member, NodeName, Origin, Region, Tier};
 use ports::Members;
 use relay::Relay;
 use tokio::sync::Semaphore;
@@ -171,7 +171,7 @@ impl Surveyor {
         }
         if let Some(tunnel) = origin.tunnel() {
             let holders = self.relay.holders(tunnel);
-            sort::by_key(&mut nodes, |it| !holders.contains(it) && it.name != self.relay.me.name);
+            nodes.sort_by_key(|it| !holders.contains(it) && it.name != self.relay.me.name);
         }
         let mut candidates = Candidates::new();
         for node in nodes {

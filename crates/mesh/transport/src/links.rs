@@ -12,7 +12,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use model::limits::{FAREWELL, GOSSIP_BYTES_MAX};
-use model::sort::CollectTree;
 use model::{Instance, NodeName};
 use quinn::{Endpoint, EndpointConfig};
 use tokio::sync::broadcast;
@@ -150,9 +149,7 @@ impl Links {
     /// The RTT to each peer that this node has connected to.
     pub fn rtts(&self) -> BTreeMap<NodeName, Duration> {
         let links = self.0.dialler.control_links().into_iter();
-        links
-            .filter_map(|it| Some((it.peer.name.clone(), path_rtt(&it.connection)?)))
-            .collect_tree()
+        links.filter_map(|it| Some((it.peer.name.clone(), path_rtt(&it.connection)?))).collect()
     }
 
     /// The peers that this node has connected to.

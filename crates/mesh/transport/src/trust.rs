@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use model::sort;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
@@ -27,9 +26,7 @@ pub(crate) fn fingerprint(certificate: &CertificateDer<'_>) -> Short {
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::aws_lc_rs::default_provider();
     // The cipher that browsers prefer, too: it takes a fifth less time than AES-256.
-    sort::by_key(&mut provider.cipher_suites, |one| {
-        one.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256
-    });
+    provider.cipher_suites.sort_by_key(|one| one.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(provider)
 }
 

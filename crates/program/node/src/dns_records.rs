@@ -200,7 +200,7 @@ impl DnsRecords {
             Some(leader.domains.get(host)?.domain.report(site.name.as_str()))
         });
         let mut domains = Vec::from_iter(domains);
-        model::sort::by(&mut domains, |one, other| one.domain.cmp(&other.domain));
+        domains.sort_by(|one, other| one.domain.cmp(&other.domain));
         let lacking =
             leader.providers.values().filter(|it| matches!(it.client, Err(Error::NoCredential)));
         let edges = probes::edges(self, &state);

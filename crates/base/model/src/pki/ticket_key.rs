@@ -7,7 +7,6 @@
 use std::fmt;
 
 use crate::limits::{TICKET_KEY_EVERY, TICKET_KEY_SPREAD};
-use crate::sort;
 
 /// A key for session tickets.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +34,7 @@ impl TicketKeys {
     #[must_use]
     pub fn with(mut self, keys: impl IntoIterator<Item = TicketKey>) -> TicketKeys {
         self.0.extend(keys);
-        sort::by(&mut self.0, |one, other| other.cmp(one));
+        self.0.sort_by(|one, other| other.cmp(one));
         self.0.dedup();
         self.0.truncate(2);
         self

@@ -6,7 +6,6 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::sort::CollectTree;
 use crate::url::Host;
 
 /// One DNS record. The log stores it, so its fields never change.
@@ -162,7 +161,7 @@ impl DnsRecord {
     /// The addresses with which name servers answer for `records`, as far as these tell.
     pub fn addresses(records: &[DnsRecord]) -> BTreeSet<IpAddr> {
         let plain = records.iter().filter(|it| it.mode == RecordMode::Plain);
-        plain.filter_map(|it| it.value.parse().ok()).collect_tree()
+        plain.filter_map(|it| it.value.parse().ok()).collect()
     }
 
     /// Whether `records` have it, with any TTL.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::NodeName;
-use model::sort::CollectTree;
 use wire::transfer::{Cursor, HandOver};
 
 use crate::transfer::offer::{self, Reason};
@@ -70,7 +69,7 @@ fn running_owners(world: &World) -> BTreeMap<NodeName, u64> {
     let state = world.ledger.state();
     let owners = mesh.view.members().iter().filter(|it| it.tiers.may_vote()).map(|it| &it.name);
     let running = owners.filter(|name| mesh.lives(name) && !mesh.view.is_drained(name));
-    running.filter_map(|name| Some((name.clone(), state.processes().of(name)?))).collect_tree()
+    running.filter_map(|name| Some((name.clone(), state.processes().of(name)?))).collect()
 }
 
 /// Offers versioned files to the nodes that should have them. Returns whether they do.

@@ -14,7 +14,6 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use model::CacheKey;
-use model::sort::CollectTree;
 use ports::Ownership;
 
 use crate::disk::device::Device;
@@ -111,8 +110,7 @@ impl<D: Device> Log<D> {
         segments.retain(|segment| segment.place != log.segment.place);
         log.complete = segments.iter().map(|segment| (segment.number, segment.place)).collect();
         let written = || segments.iter().map(|segment| segment.place);
-        let taken: BTreeSet<u64> =
-            written().chain([log.segment.place, log.next().place]).collect_tree();
+        let taken: BTreeSet<u64> = written().chain([log.segment.place, log.next().place]).collect();
         let unused = (0..volume.layout.segments).filter(|place| !taken.contains(place));
         log.queue = unused.chain(written()).collect();
         Ok((log, Recall { left: segments }))

@@ -13,7 +13,6 @@ use model::rehearsal::FindingKind::{
     Redirected, Unprotected,
 };
 use model::rehearsal::Severity::{self, Danger, Note, Warning};
-use model::sort::{self, CollectTree};
 use ports::resolved::Resolved;
 
 use super::treatment::{Lookup, Treatment};
@@ -167,12 +166,12 @@ fn not_forwarded(current: &Treatment, candidate: &Treatment) -> Vec<Difference> 
 fn parameters(request: &ForwardedRequest) -> BTreeSet<String> {
     let query = request.target.split_once('?').map_or("", |(_, query)| query);
     let pairs = query.split('&').filter(|pair| !pair.is_empty());
-    pairs.map(|pair| pair.split_once('=').map_or("", |(name, _)| name).to_owned()).collect_tree()
+    pairs.map(|pair| pair.split_once('=').map_or("", |(name, _)| name).to_owned()).collect()
 }
 
 /// `names` of a `class` in words, unless there are none.
 fn list(class: &str, mut names: Vec<&String>) -> Option<String> {
-    sort::by_key(&mut names, |name| name.is_empty());
+    names.sort_by_key(|name| name.is_empty());
     let quote = |name: &&String| match name.is_empty() {
         true => "(one without a value)".to_owned(),
         false => format!("`{}`", name[..name.floor_char_boundary(NAME_BYTES_MAX)].escape_debug()),

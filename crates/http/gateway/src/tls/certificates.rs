@@ -6,7 +6,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use model::sort;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
@@ -20,7 +19,7 @@ impl Certificates {
     /// Replaces all certificates. Where several are for one name, each viewer gets the first one
     /// that it can verify, ECDSA before RSA.
     pub fn replace(&self, mut certificates: Vec<Certificate>) {
-        sort::by_key(&mut certificates, Certificate::rank);
+        certificates.sort_by_key(Certificate::rank);
         let mut by_name: HashMap<String, Vec<Arc<CertifiedKey>>> = HashMap::new();
         for certificate in &certificates {
             for name in certificate.names() {

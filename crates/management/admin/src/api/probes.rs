@@ -10,7 +10,6 @@ use axum::response::IntoResponse;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, StatusCode};
 use manage::{Manager, Readiness};
-use model::sort::CollectTree;
 
 use crate::api::problems::ReadProblems;
 use crate::extract::Authorized;
@@ -92,7 +91,7 @@ async fn read_metrics(session: Authorized, headers: HeaderMap) -> impl IntoRespo
 /// The older format names a counter with its `_total`, and has no units, no `info` and no end mark.
 fn as_prometheus(page: &str) -> String {
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
-    let types: BTreeMap<&str, &str> = types.collect_tree();
+    let types: BTreeMap<&str, &str> = types.collect();
     let line = |line: &str| {
         let Some(comment) = line.strip_prefix("# ") else { return Some(format!("{line}\n")) };
         let mut words = comment.splitn(3, ' ');

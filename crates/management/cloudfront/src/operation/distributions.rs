@@ -7,7 +7,6 @@ use model::limits::access::TRUSTED_GROUPS_MAX;
 use model::limits::origins::{ORIGIN_GROUPS_MAX, ORIGIN_HEADERS_MAX, ORIGINS_MAX};
 use model::limits::{ALIASES_MAX, BEHAVIORS_MAX};
 use model::resource::{Document, Kind};
-use model::sort::{self, CollectTree};
 use model::{Level, LogPosition};
 use serde_json::{Value, json};
 
@@ -131,7 +130,7 @@ pub(crate) async fn list(call: &Call<'_>) -> Result<Response> {
 pub(super) async fn summaries(call: &Call<'_>, page: &Page, ids: Vec<String>) -> Result<Response> {
     let (ids, next) = page.of_sorted(ids);
     let views: Vec<_> = ids.iter().map(|id| store::find(call, id)).collect::<Result<_>>()?;
-    let positions: BTreeSet<_> = views.iter().map(|view| changed_at(call, view)).collect_tree();
+    let positions: BTreeSet<_> = views.iter().map(|view| changed_at(call, view)).collect();
     let positions = Vec::from_iter(positions);
     let deployed = &positions[..call.count_reached(&positions, Level::Applied).await];
     let summary = |view: &View<DistributionConfig>| {
@@ -167,7 +166,7 @@ async fn answer(call: &Call<'_>, view: &View<DistributionConfig>) -> Response {
     let is_deployed = call.has_reached(changed_at(call, view), Level::Applied).await;
     let mut groups: Vec<_> =
         view.config.behaviors().flat_map(|(_, it)| &it.trusted_key_groups.items).collect();
-    sort::ascending(&mut groups);
+    groups.sort();
     groups.dedup();
     let groups: Vec<_> = groups.into_iter().map(|id| active_group(&call.state, id)).collect();
     let members = json!({

@@ -3,7 +3,6 @@
 use control::{Change, Condition};
 use model::Right;
 use model::resource::{Document, Key, Kind};
-use model::sort;
 use serde_json::{Value, json};
 
 use super::distributions;
@@ -113,7 +112,7 @@ fn describe(document: &Document) -> Value {
     });
     // In the order in which records have them.
     let mut fields = log.fields.clone();
-    sort::ascending(&mut fields);
+    fields.sort();
     json!({
         "ARN": id::arn(ARN_TYPE, log.name.as_str()),
         "Name": log.name,

@@ -2,7 +2,6 @@
 
 use model::policy::DERIVED_HEADERS;
 use model::resource::Kind;
-use model::sort;
 use serde_json::{Value, json};
 
 use super::{Context, nonempty, policies, response_headers};
@@ -88,7 +87,7 @@ fn check_cached_methods(at: &str, given: &CacheBehavior, cx: &mut Context<'_>) -
     let at = format!("{at}.CachedMethods");
     let mut cached: Vec<_> =
         given.allowed_methods.cached_methods.iter().map(String::as_str).collect();
-    sort::ascending(&mut cached);
+    cached.sort();
     match cached[..] {
         ["GET", "HEAD"] => {}
         ["GET", "HEAD", "OPTIONS"] => {

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use model::sort;
 use model::traffic::RefusalCause;
 
 use super::{Figures, ONE_IN, REQUESTS_MIN, Trouble};
@@ -51,7 +50,7 @@ pub(super) fn many(nodes: &[Figures<'_>], known: &[Trouble]) -> Vec<Refused> {
         })
         .filter(|one| !known.iter().any(|trouble| explains(trouble, &one.cause)))
         .collect();
-    sort::by_key(&mut many, |one| Reverse(one.count));
+    many.sort_by_key(|one| Reverse(one.count));
     many
 }
 

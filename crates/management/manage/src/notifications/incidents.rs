@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use model::sort::{self, CollectTree};
 use wire::incidents::{Incident, Message, Phase};
 use wire::site_errors::WINDOW_SECONDS;
 
@@ -67,7 +66,7 @@ impl Incidents {
         let mut by_end = Vec::from_iter(
             self.0.iter().map(|(key, it)| (it.ended.unwrap_or(u64::MAX), key.clone())),
         );
-        sort::ascending(&mut by_end);
+        by_end.sort();
         for (_, key) in &by_end[..by_end.len().saturating_sub(INCIDENTS_MAX)] {
             self.0.remove(key);
         }
@@ -206,7 +205,7 @@ impl Tracker {
                 || !self.incidents.open().any(|it| it == id))
                 && now.abs_diff(seen.last) >= self.incidents.quiet_seconds(id, now)
         };
-        let over: BTreeMap<_, _> = self.sightings.extract_if(.., is_over).collect_tree();
+        let over: BTreeMap<_, _> = self.sightings.extract_if(.., is_over).collect();
         for incident in self.incidents.0.values_mut() {
             incident.ended = incident.ended.or(over.get(&incident.id).map(|seen| seen.last));
         }

@@ -6,11 +6,10 @@ use std::collections::BTreeSet;
 use control::{Change, State};
 use model::classification::BlindSpot;
 use model::resource::{Key, Kind};
-use model::sort::CollectTree;
 
 /// One sentence for each.
 pub(super) fn of(before: &State, after: &State, changes: &[Change]) -> Vec<String> {
-    let keys: BTreeSet<Key> = changes.iter().map(Change::key).collect_tree();
+    let keys: BTreeSet<Key> = changes.iter().map(Change::key).collect();
     let has_functions = keys.iter().any(|key| key.kind() == Kind::Function);
     let names = after.users_of(&keys).filter_map(|site| Some(&site.as_distribution()?.name));
     let mut found = BTreeSet::new();

@@ -6,7 +6,6 @@ use advice::{Advice, Change, Gain, Purge, Repetition, Report, Switch};
 use control::State;
 use futures_util::future::join;
 use model::evidence::{Evidence, Room};
-use model::sort::CollectTree;
 use model::{NodeName, Scope, Tier, Tiers};
 use wire::query::QueryError;
 use wire::report::Section;
@@ -62,7 +61,7 @@ impl Session {
         let mut nodes: Vec<Evidence> = responses.into_values().flatten().collect();
         for node in nodes.iter_mut().filter(|_| self.is_scoped()) {
             node.areas.retain(|(_, area)| self.token.covers(area.distribution.as_str()));
-            let own: BTreeSet<u32> = node.areas.iter().map(|(number, _)| *number).collect_tree();
+            let own: BTreeSet<u32> = node.areas.iter().map(|(number, _)| *number).collect();
             node.samples.retain(|sample| own.contains(&sample.area));
         }
         let room = nodes

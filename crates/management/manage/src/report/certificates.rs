@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use control::orders::{FirstIssued, RateLimit, next};
 use control::{Held, State};
-use model::sort::{self, CollectTree};
+use model::sort;
 use model::{CertificateOrigin, DistributionName, Host, NodeName, SecretName};
 use wire::gossip::Delivery;
 use wire::report::Section;
@@ -50,7 +50,7 @@ fn statuses(
     let mut all: BTreeMap<String, CertificateStatus> = ordered
         .iter()
         .map(|host| (host.to_string(), outlook(state, host, &rate_limit, date)))
-        .collect_tree();
+        .collect();
     for (name, Held { since, certificate }) in state.certificates() {
         let lacking = delivered.iter().filter(|(_, said)| said.lacks(name, *since));
         let is_lost = state.vault().secret(&SecretName::of_certificate(name)).is_none();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use control::State;
 use model::resource::Kind;
-use model::sort::{self, CollectTree};
+use model::sort;
 use model::{Certificate, CertificateOrigin, Distribution, LogPosition, Right, Token};
 use wire::history::DAY;
 use wire::incidents::{Expiry, ExpiryKind};
@@ -77,10 +77,10 @@ impl Session {
         let of_tokens = events.filter_map(|(event, time)| {
             Some((event.key.as_ref().filter(|key| key.kind() == Kind::Token)?.name(), time))
         });
-        let created: BTreeMap<_, _> = of_tokens.collect_tree();
+        let created: BTreeMap<_, _> = of_tokens.collect();
         let recent = audit.iter().filter(|entry| entry.time + USE_SECONDS > now);
         let actors: BTreeSet<_> =
-            recent.filter_map(|entry| Some(entry.actor.as_ref()?.name.as_str())).collect_tree();
+            recent.filter_map(|entry| Some(entry.actor.as_ref()?.name.as_str())).collect();
         for token in whole.tokens().filter(|token| self.may_know_of(token)) {
             let name = token.name.as_str();
             let is_used = token.is_tunnel() || actors.contains(name) || used_tokens.contains(name);
@@ -114,7 +114,7 @@ fn certificates(state: &State, now: u64) -> Vec<Lifetime> {
         }
     }
     let ordered: BTreeSet<_> =
-        control::orders::next::ordered_hosts(state).iter().map(ToString::to_string).collect_tree();
+        control::orders::next::ordered_hosts(state).iter().map(ToString::to_string).collect();
     let counts = |name: &str, it: &Certificate| {
         let is_overdue =
             it.expires.saturating_sub(now) < it.expires.saturating_sub(it.issued) / LIFETIME_PARTS;

@@ -7,7 +7,7 @@ use control::audit::Event;
 use follow::nodes::Responses;
 use futures_util::future::join;
 use model::resource::{Key, Kind};
-use model::sort::{self, CollectTree};
+use model::sort;
 use model::{CertificateOrigin, DistributionName, LogPosition};
 use wire::query::QueryError;
 use wire::report::{NodeReport, Section};
@@ -175,7 +175,7 @@ fn origin_details(state: &State, nodes: &Healths<'_>) -> Vec<OriginDetail> {
         })
     });
     let mut details = Vec::from_iter(details);
-    sort::by_key(&mut details, |it| it.fault.is_none());
+    details.sort_by_key(|it| it.fault.is_none());
     details
 }
 
@@ -185,12 +185,12 @@ fn site_setups(state: &State, nodes: &[Figures<'_>]) -> BTreeMap<String, SiteSet
         let with_errors = node.errors.iter().map(|(name, _)| name.as_str());
         with_errors.chain(node.outages.iter().map(|it| it.distribution.as_str()))
     });
-    let names: BTreeSet<_> = names.collect_tree();
+    let names: BTreeSet<_> = names.collect();
     let audit = if names.is_empty() { Vec::new() } else { state.audit(LogPosition::ZERO) };
     let events = audit.iter().flat_map(|entry| entry.events.iter().map(move |it| (entry, it)));
     let changes = events.filter(|(_, event)| !event.action.ends_with("purge"));
     let changes = changes.filter_map(|(entry, event)| Some((event.key.as_ref()?, (entry, event))));
-    let last_changes: BTreeMap<_, _> = changes.collect_tree();
+    let last_changes: BTreeMap<_, _> = changes.collect();
     let setups = names.into_iter().filter_map(|name| {
         let site = state.distribution(&name.parse().ok()?)?;
         let used = state.referenced_by(Key::from(&site.name));
@@ -206,7 +206,7 @@ fn site_setups(state: &State, nodes: &[Figures<'_>]) -> BTreeMap<String, SiteSet
         };
         Some((name.to_owned(), setup))
     });
-    setups.collect_tree()
+    setups.collect()
 }
 
 /// Other details may have addresses, or name other sites.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use control::State;
 use model::NodeName;
 use model::origin::ORIGIN_ID;
-use model::sort::CollectTree;
 use wire::incidents::OwnProblems;
 use wire::origins::Fallback;
 use wire::report::NodeHealth;
@@ -122,7 +121,7 @@ pub(super) fn key_errors(state: &State, nodes: &Healths<'_>) -> Vec<Trouble> {
     let rules = state.distributions().flat_map(|site| site.rules.iter());
     let is_needed = rules.filter_map(|rule| rule.jwt.as_ref()).any(|jwt| jwt.fetches_keys());
     let all = nodes.iter().flat_map(|(_, it)| &it.key_errors).filter(|_| is_needed);
-    let by_url: BTreeMap<_, _> = all.map(|it| ((&it.site, &it.url), &it.cause)).collect_tree();
+    let by_url: BTreeMap<_, _> = all.map(|it| ((&it.site, &it.url), &it.cause)).collect();
     let troubles = by_url.into_iter().map(|((site, url), cause)| {
         let what = format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}");
         Trouble::new(format!("jwks/{site}/{url}"), what).of_site(site)

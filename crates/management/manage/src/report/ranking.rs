@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use model::sort;
 use wire::history::{DAY, Dimension, GetRanking};
 
 use super::timeline::each_once;
@@ -36,7 +35,7 @@ impl Session {
             sum.bytes = sum.bytes.saturating_add(*bytes);
         }
         let mut values = Vec::from_iter(sums.into_values());
-        sort::by_key(&mut values, |value| Reverse(value.requests));
+        values.sort_by_key(|value| Reverse(value.requests));
         values.truncate(if estimated { VALUES_MAX } else { usize::MAX });
         Ok(Ranking { since, estimated, values, silent: silent(&responses) })
     }

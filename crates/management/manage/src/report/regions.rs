@@ -6,7 +6,7 @@ use std::time::Duration;
 use control::State;
 use follow::Peer;
 use model::NodeName;
-use model::sort::{self, CollectTree};
+use model::sort;
 use placement::regions::{self, Distance, Outlier};
 use wire::gossip::Facts;
 use wire::regions::PeerRtt;
@@ -24,8 +24,7 @@ pub(super) fn distances<'a>(
     facts: &AllFacts,
 ) -> Vec<Distance<'a>> {
     let live = peers.iter().filter(|peer| peer.alive).filter_map(|peer| state.member(&peer.name));
-    let live: BTreeMap<_, _> =
-        live.map(|member| (PeerRtt::hash(&member.name), member)).collect_tree();
+    let live: BTreeMap<_, _> = live.map(|member| (PeerRtt::hash(&member.name), member)).collect();
     let mut distances = Vec::new();
     for &member in live.values() {
         let rtts = facts.get(&member.name).into_iter().flat_map(|(facts, _)| &facts.rtts);

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use model::limits::management::REQUEST_LOG_SECONDS_MAX;
-use model::sort::{self, CollectTree};
 use wire::history::{FindRequests, RECORDS_MAX, RequestRecord, Selection};
 use wire::traffic::{GetEnded, GetEndedOfSites};
 
@@ -70,7 +69,7 @@ impl Session {
                 },
             ));
         }
-        sort::by_key(&mut log.requests, |request| request.at_ms);
+        log.requests.sort_by_key(|request| request.at_ms);
         log.truncated = log.requests.len() >= RECORDS_MAX;
         log.requests.drain(..log.requests.len().saturating_sub(RECORDS_MAX));
         Ok(log)
@@ -83,7 +82,7 @@ impl Session {
             let (_, rule) = site.rules.iter().enumerate().find(|(at, it)| it.label(*at) == name)?;
             Some((site.name.to_string(), rule.stable_label()))
         });
-        labels.collect_tree()
+        labels.collect()
     }
 }
 

@@ -6,7 +6,6 @@ use control::audit::{Entry, Event};
 use model::LogPosition;
 use model::NodeName;
 use model::limits::management::HISTORY_DAYS;
-use model::sort;
 use wire::history::{BySource, DAY, GetSteps, Selection, Totals};
 use wire::query::QueryError;
 use wire::report::{GetReport, Json, Section};
@@ -137,7 +136,7 @@ impl Session {
             count,
         });
         let mut marks: Vec<_> = marks.collect();
-        sort::by_key(&mut marks, |mark| mark.at);
+        marks.sort_by_key(|mark| mark.at);
         marks
     }
 }

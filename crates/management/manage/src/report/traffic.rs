@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use follow::nodes::Responses;
 use futures_util::FutureExt;
-use model::sort;
 use model::traffic::{Rank, RuleCounts};
 use model::{DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
@@ -101,7 +100,7 @@ impl Session {
         let mut peers = self.members.peers();
         peers.retain(|it| it.alive && it.tiers.contains(Tier::Edge) && it.name != self.me.name);
         let region = self.region();
-        sort::by_key(&mut peers, |edge| edge.region != region);
+        peers.sort_by_key(|edge| edge.region != region);
         let own = self.me.tiers.contains(Tier::Edge).then(|| self.me.name.clone());
         own.into_iter().chain(peers.into_iter().map(|edge| edge.name)).collect()
     }
@@ -126,6 +125,6 @@ fn rules(reports: &Responses<NodeReport>) -> Vec<RuleCounts> {
         sum.refusals += one.refusals;
     }
     let mut rules: Vec<_> = sums.into_values().collect();
-    sort::by_key(&mut rules, |rule| Reverse(rule.matches));
+    rules.sort_by_key(|rule| Reverse(rule.matches));
     rules
 }

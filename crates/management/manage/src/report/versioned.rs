@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use advice::Switch;
 use control::State;
-use model::sort::CollectTree;
 use model::{Distribution, DistributionName};
 use wire::report::Section;
 
@@ -26,7 +25,7 @@ impl Session {
             ..Default::default()
         };
         let with_setting = state.distributions().filter(|site| site.versioned_files.is_on());
-        let mut sites: BTreeMap<_, _> = with_setting.map(|it| (&it.name, new(it))).collect_tree();
+        let mut sites: BTreeMap<_, _> = with_setting.map(|it| (&it.name, new(it))).collect();
         for (name, counts) in responses.values().flatten().flatten() {
             let Some(known) = state.distribution(name) else { continue };
             let site = sites.entry(&known.name).or_insert_with(|| new(known));

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::rollout::Stage;
-use model::{NodeName, Region, sort};
+use model::{NodeName, Region};
 
 /// The stages where edges do not divide the traffic, in percent of the viewers.
 const VIEWERS: [u8; 2] = [5, 25];
@@ -82,13 +82,13 @@ fn in_order(edges: &Edges, sites: &[&Requests]) -> Vec<NodeName> {
     }
     let mut ranked = Vec::new();
     for mut edges in regions.into_values() {
-        sort::by_key(&mut edges, |(_, requests)| Reverse(*requests));
+        edges.sort_by_key(|(_, requests)| Reverse(*requests));
         let busy = edges.iter().filter(|(_, requests)| *requests > 0).count();
         edges[..busy].rotate_left(busy / 2);
         let rank = |(turn, (name, requests))| (requests == 0, turn, Reverse(busy), name);
         ranked.extend(edges.into_iter().enumerate().map(rank));
     }
-    sort::ascending(&mut ranked);
+    ranked.sort();
     ranked.into_iter().map(|(.., name)| name).collect()
 }
 

@@ -3,7 +3,7 @@
 //! A receipt only has what was known when it was written: the level that was wanted, and the one
 //! that was reached.
 
-use model::{Effect, Level, sort};
+use model::{Effect, Level};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -182,7 +182,7 @@ impl Receipt {
         let applied = applied.map(|(node, ms)| Applied { node: node.into(), ms });
         let applied: Vec<Applied> = applied.collect();
         let mut times: Vec<u64> = applied.iter().map(|node| node.ms).collect();
-        sort::ascending(&mut times);
+        times.sort();
         let names = |nodes: Vec<model::NodeName>| nodes.into_iter().map(String::from).collect();
         let id = id.to_string();
         Receipt {

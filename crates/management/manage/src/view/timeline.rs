@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use model::DistributionName;
-use model::sort::CollectTree;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use wire::history::Totals;
@@ -118,7 +117,7 @@ impl TimelineStep {
 
 fn named<const N: usize>(names: [&str; N], counts: [u64; N]) -> BTreeMap<String, u64> {
     let pairs = names.into_iter().zip(counts).filter(|(_, count)| *count > 0);
-    pairs.map(|(name, count)| (name.to_owned(), count)).collect_tree()
+    pairs.map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
 /// Interpolates linearly within a bucket, as Prometheus' `histogram_quantile` does.

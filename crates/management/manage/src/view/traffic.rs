@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use follow::nodes::Responses;
 use model::traffic::{Counts, Rank, RuleCounts};
-use model::{DistributionName, NodeName, Region, sort};
+use model::{DistributionName, NodeName, Region};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use wire::query::QueryError;
@@ -283,7 +283,7 @@ fn volumes(sums: Sums) -> Vec<Volume> {
 
 fn heaviest(urls: BTreeMap<String, u64>) -> Vec<HeavyUrl> {
     let mut urls: Vec<_> = urls.into_iter().map(|(url, count)| HeavyUrl { url, count }).collect();
-    sort::by_key(&mut urls, |url| std::cmp::Reverse(url.count));
+    urls.sort_by_key(|url| std::cmp::Reverse(url.count));
     urls.truncate(URLS_MAX);
     urls
 }
@@ -335,7 +335,7 @@ impl Requests {
                 Err(_) => all.silent.push(node.into()),
             }
         }
-        sort::by_key(&mut all.requests, |request| request.at_ms);
+        all.requests.sort_by_key(|request| request.at_ms);
         all
     }
 }

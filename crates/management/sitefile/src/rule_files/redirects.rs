@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use model::limits::rules::REDIRECTS_MAX;
 use model::redirect_list::{ListedRedirect, Redirects, Source};
 use model::rule::{REDIRECT_STATUSES, Target};
-use model::{Host, Path, Url, Wildcard, sort};
+use model::{Host, Path, Url, Wildcard};
 
 /// Warnings that are shown for one file.
 const WARNINGS_MAX: usize = 20;
@@ -39,7 +39,7 @@ pub(super) fn parse(text: &str, hosts: &[String]) -> Result<(Redirects, Vec<Stri
     }
     let list = Redirects::from(Vec::from_iter(all.values().map(|(_, row)| row.clone())));
     warnings.extend(all.values().filter_map(|(line, row)| Some((*line, flaw(&list, row, hosts)?))));
-    sort::ascending(&mut warnings);
+    warnings.sort();
     warnings.dedup_by_key(|(line, _)| *line);
     let more = warnings.len().checked_sub(WARNINGS_MAX).filter(|more| *more > 0);
     let shown = warnings.iter().take(WARNINGS_MAX).map(|(line, it)| format!("line {line}: {it}"));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use model::sort;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
@@ -27,7 +26,7 @@ impl Sites {
         mut expiries: Vec<Expiry>,
         problems: ProblemIds,
     ) {
-        sort::ascending(&mut expiries);
+        expiries.sort();
         expiries.dedup();
         expiries.truncate(EXPIRIES_MAX);
         *self.0.lock() = (totals, expiries, problems);

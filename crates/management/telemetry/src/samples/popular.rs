@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use model::sort;
 use parking_lot::Mutex;
 
 /// URLs that are counted.
@@ -74,7 +73,7 @@ impl Popular {
     fn choose(&self, counts: &Counts) {
         let least = if counts.all < REQUESTS_MIN { u32::MAX } else { counts.all / ONE_IN };
         let mut found: Vec<_> = counts.of.iter().filter(|(_, count)| **count >= least).collect();
-        sort::by_key(&mut found, |(_, count)| std::cmp::Reverse(**count));
+        found.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         found.truncate(POPULAR_MAX);
         let is_popular = |stem: u64| found.iter().any(|(one, _)| **one == stem);
         for place in self.chosen.iter().filter(|one| !is_popular(one.load(Relaxed))) {

@@ -11,7 +11,6 @@ use std::mem;
 use std::time::Duration;
 
 use model::limits::{CHANGES_KEPT, CHANGES_PREFIXES_MAX};
-use model::sort::CollectTree;
 use model::{Host, LogPosition, Moment, Path};
 
 use super::Prefix;
@@ -148,7 +147,7 @@ fn busiest<'a>(samples: impl Iterator<Item = &'a Prefix>) -> Option<(Prefix, usi
         *counts.entry(prefix).or_default() += 1;
     }
     counts.retain(|_, count| *count >= SAMPLES_MIN);
-    let parents: BTreeSet<Prefix> = counts.keys().filter_map(Prefix::parent).collect_tree();
+    let parents: BTreeSet<Prefix> = counts.keys().filter_map(Prefix::parent).collect();
     let narrowest = counts.into_iter().filter(|(prefix, _)| !parents.contains(prefix));
     narrowest.max_by_key(|(_, count)| *count)
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use model::resource::{Document, Key};
-use model::sort::CollectTree;
 
 use super::{Change, Condition, Site};
 
@@ -11,7 +10,7 @@ impl Site {
     /// Puts all of it, provided that what it replaces is as in `known`.
     pub fn changes(&self, known: &Site) -> Vec<Change> {
         let known: BTreeMap<Key, Document> =
-            known.documents().map(|one| (one.key(), one)).collect_tree();
+            known.documents().map(|one| (one.key(), one)).collect();
         let put = |document: Document| {
             let known = known.get(&document.key()).cloned();
             Change::put(document).only_if(known.map_or(Condition::Absent, Condition::Equals))

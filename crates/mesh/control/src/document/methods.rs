@@ -7,7 +7,6 @@
 //! the document anew loses the difference, which switches writes off and never on.
 
 use model::behavior::Methods;
-use model::sort;
 use serde_json::{Value, json};
 
 use super::Table;
@@ -17,7 +16,7 @@ const KEY: &str = "allowed_methods";
 /// Writes the default out, and sorts a list of all methods.
 pub(super) fn store(site: &mut Table) {
     let mut sorted = Methods::All.names().to_vec();
-    sort::ascending(&mut sorted);
+    sorted.sort();
     for behavior in behaviors_if_signed(site) {
         let stored = match behavior.get(KEY) {
             None => default(),

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use model::sort::CollectTree;
 use model::{Certificate, Host, LogPosition, Moment};
 
 use crate::acme::{Account, Claimant, Order, Placed, Watch};
@@ -135,7 +134,7 @@ pub fn allows_dns(state: &State, host: &Host) -> bool {
 /// edges serve others in their place.
 pub fn revocable(state: &State) -> impl Iterator<Item = (&Digest, &[u8])> {
     let held = state.certificates().filter_map(|(_, held)| held.certificate.chain.first());
-    let served: BTreeSet<&[u8]> = held.map(Vec::as_slice).collect_tree();
+    let served: BTreeSet<&[u8]> = held.map(Vec::as_slice).collect();
     let distrusted = state.distrusted().map(|(digest, leaf)| (digest, leaf.as_slice()));
     distrusted.filter(move |(_, leaf)| !served.contains(leaf))
 }

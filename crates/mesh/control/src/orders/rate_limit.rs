@@ -10,7 +10,6 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use model::sort::{self, CollectTree};
 use model::{CertificateAuthority, CertificateOrigin, Host};
 
 use crate::state::State;
@@ -38,7 +37,7 @@ impl FirstIssued {
         let first = |(host, issued): (&Host, u64)| {
             self.0.remove_entry(host).unwrap_or_else(|| (host.clone(), issued))
         };
-        self.0 = hosts.map(first).collect_tree();
+        self.0 = hosts.map(first).collect();
     }
 }
 
@@ -64,7 +63,7 @@ impl RateLimit {
             .map(|(host, _)| (now, host))
             .filter(|(_, host)| is_in_progress(state, host) && !first.0.contains_key(*host));
         let mut taken: Vec<_> = issued.chain(pending).collect();
-        sort::by_key(&mut taken, |(at, _)| *at);
+        taken.sort_by_key(|(at, _)| *at);
         let mut full_at = BTreeMap::<String, u64>::new();
         for (at, host) in taken {
             let full_at = full_at.entry(RateLimit::domain_of(host).to_owned()).or_default();

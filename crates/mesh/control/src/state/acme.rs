@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use model::limits::orders::ORDER_TEXT_BYTES_MAX;
 use model::limits::secrets::CERTIFICATES_MAX;
-use model::sort::CollectTree;
 use model::{Certificate, CertificateAuthority, CertificateName, Host, LogPosition, Sealed};
 
 use crate::acme::{Account, Acme, Change, Claim, Failure, Kind, Order, Placed, Trouble};
@@ -226,7 +225,7 @@ impl State {
             return Err(Refusal::NotOrdered(host.clone()));
         }
         if self.acme.orders.len() >= CERTIFICATES_MAX && !self.acme.orders.contains_key(host) {
-            let needed: BTreeSet<Host> = ordered_hosts(self).into_iter().collect_tree();
+            let needed: BTreeSet<Host> = ordered_hosts(self).into_iter().collect();
             let orders = std::mem::take(&mut self.acme.orders).into_iter();
             self.acme.orders = orders.filter(|(host, _)| needed.contains(host)).collect();
         }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use model::origin::{HostHeader, Server};
 use model::resource::{Document, Key, Kind};
-use model::sort::CollectTree;
 use model::{Distribution, Host, Invalidation, Origin, Right, Token, certificate_names};
 
 use crate::acme;
@@ -169,8 +168,8 @@ impl State {
         batch: &Batch,
     ) -> Result<(), Denial> {
         let written: BTreeMap<Key, Option<&Document>> =
-            changes.iter().map(|change| (change.key(), change.document())).collect_tree();
-        let owned: BTreeSet<Key> = self.owned_by(token).collect_tree();
+            changes.iter().map(|change| (change.key(), change.document())).collect();
+        let owned: BTreeSet<Key> = self.owned_by(token).collect();
         let before = &self.used_by(token, |key| self.table.get(key)) | &owned;
         // What others have written is not followed: its references would show in the denial.
         let lookup = |key: &Key| match written.get(key) {
@@ -282,7 +281,7 @@ impl State {
 
     /// Whether another site answers for `alias`, or has a certificate that would serve it.
     fn is_taken(&self, token: &Token, alias: &Host) -> bool {
-        let names: BTreeSet<_> = certificate_names(alias.as_str()).collect_tree();
+        let names: BTreeSet<_> = certificate_names(alias.as_str()).collect();
         let mut certificates = self.certificates().map(|(name, it)| (name, &it.certificate));
         let is_in_zone = self.zone().and_then(|zone| zone.distribution_at(alias));
         alias.as_str() == "*"

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use model::sort::CollectTree;
 use model::{Certificate, CertificateName, CertificateOrigin, Host, SecretName};
 
 use crate::state::State;
@@ -13,7 +12,7 @@ pub fn ordered_hosts(state: &State) -> Vec<Host> {
     let certificates = state.certificates().map(|(_, held)| &held.certificate);
     let imported = certificates.filter(|one| one.origin == CertificateOrigin::Imported);
     let covered: BTreeSet<&str> =
-        imported.flat_map(|one| one.hosts.iter().map(Host::as_str)).collect_tree();
+        imported.flat_map(|one| one.hosts.iter().map(Host::as_str)).collect();
     let is_covered = |host: &Host| {
         model::certificate_names(host.as_str()).any(|name| covered.contains(name.as_str()))
     };

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use model::resource::{Document, Key, Kind};
 use model::rollout::RolloutId;
-use model::sort::CollectTree;
 use model::token::RESERVED_NAMES;
 use model::{DefinitionName, Token};
 
@@ -87,11 +86,11 @@ impl State {
             return Ok(());
         }
         let written: BTreeMap<Key, Option<&Document>> =
-            changes.iter().map(|change| (change.key(), change.document())).collect_tree();
+            changes.iter().map(|change| (change.key(), change.document())).collect();
         let lookup = |key: &Key| written.get(key).copied().unwrap_or_else(|| self.table.get(key));
         let (sites, others): (Vec<&Document>, Vec<_>) =
             written.values().flatten().partition(|it| it.kind() == Kind::Distribution);
-        let mut sites: BTreeSet<Key> = sites.into_iter().map(Document::key).collect_tree();
+        let mut sites: BTreeSet<Key> = sites.into_iter().map(Document::key).collect();
         if others.iter().any(|document| !document.references().is_empty()) {
             sites.extend(self.documents(Kind::Distribution).map(Document::key));
         }

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use model::limits::rollouts::{DISTRIBUTIONS_MAX, ROLLOUTS_MAX};
 use model::resource::{Document, Key, Kind};
 use model::rollout::{Lineage, Plan, RolloutId};
-use model::sort::CollectTree;
 use model::{DefinitionName, Distribution, DistributionName, LogPosition};
 
 use crate::command::{Actor, Batch, Change, Condition, Refusal};
@@ -33,7 +32,7 @@ impl State {
     /// The same with those that have ended and are still known.
     pub fn rollouts(&self) -> BTreeMap<RolloutId, &Rollout> {
         let ended = self.rollouts.sites.values().flat_map(|site| &site.ended).map(Arc::as_ref);
-        ended.chain(self.running_rollouts()).map(|rollout| (rollout.id, rollout)).collect_tree()
+        ended.chain(self.running_rollouts()).map(|rollout| (rollout.id, rollout)).collect()
     }
 
     /// The running rollout of a distribution, and its candidate.
@@ -144,7 +143,7 @@ impl State {
         all.iter().try_for_each(|change| self.check_stageable(change))?;
         let after = self.written(all, by)?;
         let (changes, new): (Vec<_>, Vec<_>) = all.iter().cloned().partition(is_versioned);
-        let resources: BTreeSet<Key> = changes.iter().map(Change::key).collect_tree();
+        let resources: BTreeSet<Key> = changes.iter().map(Change::key).collect();
         let distributions = self.affected(&after, &resources)?;
         let mut next = self.written(&new, by)?;
         let id = RolloutId(self.rollouts.last.0 + 1);
@@ -220,7 +219,7 @@ impl State {
         let names: BTreeSet<_> = users
             .map(|site| site.name.clone())
             .filter(|name| self.version_of(name, resources) != after.version_of(name, resources))
-            .collect_tree();
+            .collect();
         let busy = names.iter().find_map(|name| Some((name, self.candidate(name)?.0.id)));
         let problem = if let Some((name, id)) = busy {
             format!("{name} is in rollout {id}: promote or abort that first")
@@ -239,7 +238,7 @@ impl State {
     /// The current version of a distribution, with its code for the functions among `changed`.
     fn version_of(&self, name: &DistributionName, changed: &BTreeSet<Key>) -> Option<Version> {
         let distribution = self.distribution(name)?.clone();
-        let named: BTreeSet<Key> = named_by(&distribution).collect_tree();
+        let named: BTreeSet<Key> = named_by(&distribution).collect();
         let policies = named.iter().filter(|key| Kind::POLICIES.contains(&key.kind()));
         let policies = policies.filter_map(|key| self.table.get(key)).map(VersionedDocument::of);
         let functions = named.intersection(changed).filter(|key| key.kind() == Kind::Function);
@@ -247,11 +246,7 @@ impl State {
             let live = self.function(&key.name().parse().ok()?)?.live.clone()?;
             Some((live.name.clone(), live))
         });
-        Some(Version {
-            distribution,
-            policies: policies.collect(),
-            functions: functions.collect_tree(),
-        })
+        Some(Version { distribution, policies: policies.collect(), functions: functions.collect() })
     }
 
     /// The state in which the candidates of `running` are the current versions.

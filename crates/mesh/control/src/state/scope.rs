@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use model::resource::{Document, Key, Kind};
-use model::sort::CollectTree;
 use model::{Certificate, DistributionName, Host, LogPosition, Token};
 
 use crate::audit::{Entry, Event};
@@ -86,8 +85,7 @@ impl State {
             let created = metadata.map(|metadata| metadata.created).unwrap_or_default();
             (key, created)
         };
-        let mut since: BTreeMap<_, _> =
-            self.visible_to(token).into_iter().map(created).collect_tree();
+        let mut since: BTreeMap<_, _> = self.visible_to(token).into_iter().map(created).collect();
         // A store or an address set that was created by filling it has no such position.
         for entry in self.audit(LogPosition::ZERO) {
             let next = LogPosition::new(entry.position.epoch(), entry.position.index() + 1);

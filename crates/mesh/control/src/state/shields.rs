@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::origin::ShieldChoice;
-use model::sort::CollectTree;
 use model::{Distribution, Region};
 
 use crate::shields::{DEFAULT_KEY, nearest_key, standby_key};
@@ -27,7 +26,7 @@ impl State {
     pub(super) fn place_shields(&mut self, key: &str, region: &Region) {
         let origins = self.distributions().flat_map(|distribution| &distribution.origins);
         let automatic = origins.filter(|origin| origin.shield == Some(ShieldChoice::Auto));
-        let mut kept: BTreeSet<String> = automatic.filter_map(nearest_key).collect_tree();
+        let mut kept: BTreeSet<String> = automatic.filter_map(nearest_key).collect();
         if key != DEFAULT_KEY {
             let origins = self.served_distributions().flat_map(|site| &site.origins);
             let unnamed = origins.filter(|origin| origin.shield.is_none());

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::resource::{Document, Kind};
-use model::sort::CollectTree;
 use model::{
     Certificate, CertificateChoice, CertificateName, CertificateOrigin, Distribution, Host,
     LogPosition, NamedCertificate, certificate_names,
@@ -49,7 +48,7 @@ impl State {
     ) -> Result<(), Refusal> {
         let covered = LazyCell::new(|| {
             let hosts = self.imported().flat_map(|named| &named.certificate.hosts);
-            hosts.map(Host::as_str).collect_tree::<BTreeSet<_>>()
+            hosts.map(Host::as_str).collect::<BTreeSet<_>>()
         });
         let relies = |distribution: &&Arc<Distribution>| {
             let choice = distribution.viewer_certificate.and_then(|terms| terms.certificate);

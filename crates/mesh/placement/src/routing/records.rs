@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use model::Moment;
 use model::limits::routing::DNS_ADDRESSES_MAX;
-use model::sort::{self, CollectTree};
 
 /// How long an address fails until it leaves. With an election before, the removal is sent in 30 s.
 const FAILURE_TIME: Duration = Duration::from_secs(12);
@@ -120,12 +119,9 @@ impl AddressSelector {
         if is_failing || !(is_served || is_unchanged) {
             return Err(Hold::NoHealthyAddress);
         }
-        sort::by_key(&mut wanted, |it| !present.contains(it));
+        wanted.sort_by_key(|it| !present.contains(it));
         let (v4, v6): (Vec<_>, Vec<_>) = wanted.into_iter().partition(IpAddr::is_ipv4);
-        Ok([v4, v6]
-            .into_iter()
-            .flat_map(|it| it.into_iter().take(DNS_ADDRESSES_MAX))
-            .collect_tree())
+        Ok([v4, v6].into_iter().flat_map(|it| it.into_iter().take(DNS_ADDRESSES_MAX)).collect())
     }
 }
 

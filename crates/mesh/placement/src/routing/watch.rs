@@ -2,7 +2,7 @@
 //! that viewers use.
 
 use model::limits::routing::UNREACHED_MAX;
-use model::{Member, NodeName, sort};
+use model::{Member, NodeName};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The number of nodes that ask each edge.
@@ -20,7 +20,7 @@ pub fn watchers<'a>(edge: &Member, alive: impl Iterator<Item = &'a Member>) -> V
         (other.region == edge.region, hash)
     };
     let mut others: Vec<_> = others.map(|other| (rank(other), &other.name)).collect();
-    sort::ascending(&mut others);
+    others.sort();
     others.into_iter().take(WATCHERS).map(|(_, name)| name).collect()
 }
 

@@ -11,7 +11,7 @@ use http::Method;
 use manage::view::{
     ByOwnership, Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
 };
-use model::{Url, duration, percent, sort};
+use model::{Url, duration, percent};
 use serde::Serialize;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Fit, Right, Table};
@@ -192,7 +192,7 @@ impl Display for Listed<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let whole = self.0.entries.iter().filter(|entry| entry.kind != "part");
         let mut urls: Vec<(&str, u64)> = whole.map(|one| (one.url.as_str(), one.bytes)).collect();
-        sort::ascending(&mut urls);
+        urls.sort();
         urls.dedup();
         let mut table = Table::without_headings([Right(10), Fit]);
         urls.iter().for_each(|&(url, bytes)| table.row([size(bytes), url.into()]));

@@ -58,7 +58,7 @@ pub(super) async fn summary(globals: &Globals) -> String {
     let report: DnsReport =
         globals.admin.get("/v1/dns", Duration::from_secs(2)).await.unwrap_or_default();
     let mut domains = report.domains;
-    model::sort::by_key(&mut domains, |it| it.state == DomainState::InSync);
+    domains.sort_by_key(|it| it.state == DomainState::InSync);
     let mut text = String::new();
     for domain in domains.iter().take(SUMMARY_MAX) {
         text += &format!("DNS {}: {}", domain.domain, state(domain));

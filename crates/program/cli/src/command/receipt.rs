@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use machine::Machine;
 use manage::view::{Plan, Receipt, Removed, Summary};
-use model::{Effect, Level, sort};
+use model::{Effect, Level};
 use terminal::units::{count, grouped, size};
 
 use crate::command::when;
@@ -104,7 +104,7 @@ fn nodes(receipt: &Receipt) -> String {
     let name = |node: &str, rest: &str| format!("{node} {rest}");
     let mut cells = Vec::new();
     let mut applied: Vec<_> = receipt.applied.iter().collect();
-    sort::by(&mut applied, |one, other| one.node.cmp(&other.node));
+    applied.sort_by(|one, other| one.node.cmp(&other.node));
     for node in applied {
         cells.push((name(&node.node, &format!("applied in {} ms", node.ms)), None));
     }

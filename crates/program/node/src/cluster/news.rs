@@ -11,7 +11,6 @@ use std::time::Duration;
 use follow::{Follow, Members, Peer};
 use machine::Machine;
 use membership::Neighbours;
-use model::sort::CollectTree;
 use model::{Moment, NodeName};
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -67,7 +66,7 @@ pub(crate) async fn log_outliers(outliers: Arc<serve::Outliers>) {
     let mut logged = BTreeMap::new();
     loop {
         tokio::time::sleep(HOLDS).await;
-        let ejected: BTreeMap<_, _> = outliers.ejected().into_iter().collect_tree();
+        let ejected: BTreeMap<_, _> = outliers.ejected().into_iter().collect();
         for (name, reason) in ejected.iter().filter(|(name, _)| !logged.contains_key(*name)) {
             tracing::warn!("{name} is slow ({reason}): other nodes take its keys");
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use follow::{Replica, join_all};
 use machine::Machine;
 use membership::Gossip;
-use model::{Moment, sort};
+use model::Moment;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use transport::{Links, PeerIdentity};
@@ -84,7 +84,7 @@ impl Observer {
             self.note_private_addresses().await;
             let mut peers = self.links.connected();
             // Edges may run on untrusted sites, so they come last.
-            sort::by_cached_key(&mut peers, |peer| (!peer.tiers.may_vote(), rand::random::<u32>()));
+            peers.sort_by_cached_key(|peer| (!peer.tiers.may_vote(), rand::random::<u32>()));
             let mut seen = BTreeSet::new();
             peers.retain(|peer| seen.len() < CALLERS_MAX && seen.insert(peer.name.clone()));
             let asked = peers.iter().take(ASKED_MAX).map(|peer| read(&self.links, peer));

@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use model::bounded::AtLeast;
 use model::limits::{CAPACITY_MAX, LEASE_MAX, LEASE_MIN, RECHECK_MAX};
-use model::sort::CollectTree;
 use model::{Bounded, NodeName, Prefix, Region, Tiers};
 use serde::Deserialize;
 use utoipa::openapi::{RefOr, Schema};
@@ -34,7 +33,7 @@ pub(super) type WaitSeconds = Bounded<0, 31_536_000>;
 pub fn schemas() -> BTreeMap<String, RefOr<Schema>> {
     let mut schemas = vec![(File::name().into_owned(), File::schema())];
     <File as ToSchema>::schemas(&mut schemas);
-    schemas.into_iter().collect_tree()
+    schemas.into_iter().collect()
 }
 
 /// The settings of a node.

@@ -8,7 +8,6 @@ use std::path::Path;
 use anyhow::{Context, anyhow};
 use http::HeaderMap;
 use model::redact;
-use model::sort::CollectTree;
 use serde::Deserialize;
 use sitefile::{Schema, plain_words};
 use toml::de::DeTable;
@@ -51,7 +50,7 @@ impl Config {
         let flags = &self.source.flags;
         let name = (!now.contains_key("name")).then(|| self.name.clone());
         let no_flags = Flags { name, ..Flags::default() };
-        let paths: BTreeSet<Vec<&str>> = paths(now).chain(paths(before)).collect_tree();
+        let paths: BTreeSet<Vec<&str>> = paths(now).chain(paths(before)).collect();
         let changed =
             paths.into_iter().filter(|path| value_at(now, path) != value_at(before, path));
         let effects = changed.filter_map(|path| {

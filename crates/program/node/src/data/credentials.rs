@@ -19,7 +19,6 @@ use follow::{Follow, Peer};
 use futures_util::future::BoxFuture;
 use model::origin::SecretValue;
 use model::purging::Digest;
-use model::sort::CollectTree;
 use model::token::SigningSecret;
 use model::{FieldValue, NodeName, TokenSecret};
 use parking_lot::Mutex;
@@ -69,9 +68,19 @@ impl<C: Credential> Credentials<C> {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.with_context(|| format!("{} cannot be read", path.display()))?,
         };
-        let by_line = text.lines().filter_map(C::parse).map(|it| (it.line(), it)).collect_tree();
+        let by_line = text.lines().filter_map(C::parse).map(|it| (it.line(), it)).collect();
         let by_line = Arc::new(Mutex::new(by_line));
         Ok(Credentials { data_dir: data_dir.to_owned(), follow, group, nodes, by_line })
+    }
+
+    /// Opens those of another kind in the same directory.
+    pub(crate) fn open_beside<D: Credential>(&self) -> anyhow::Result<Credentials<D>> {
+        Credentials::open(
+            &self.data_dir,
+            self.follow.clone(),
+            self.group.clone(),
+            self.nodes.clone(),
+        )
     }
 
     pub(crate) fn find(&self, is_wanted: impl Fn(&C) -> bool) -> Option<C> {

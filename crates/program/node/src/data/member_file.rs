@@ -12,7 +12,7 @@ use anyhow::Context;
 use consensus::Group;
 use control::State;
 use follow::Replica;
-use model::{Instance, Member, sort};
+use model::{Instance, Member};
 use serde::{Deserialize, Serialize};
 
 use crate::data::{THREADS, directory};
@@ -57,9 +57,7 @@ impl MemberFile {
     fn of(state: &State, me: &Member, voters: &[Instance]) -> Option<MemberFile> {
         state.member(&me.name).filter(|listed| listed.instance == me.instance)?;
         let mut others: Vec<_> = state.roster().filter(|other| other.name != me.name).collect();
-        sort::by_key(&mut others, |other| {
-            (!voters.contains(&other.instance), !other.tiers.may_vote())
-        });
+        others.sort_by_key(|other| (!voters.contains(&other.instance), !other.tiers.may_vote()));
         let peers = others.iter().take(PEERS_MAX).map(|other| other.address).collect();
         Some(MemberFile { peers, is_only_voter: voters == [me.instance], is_rejoining: false })
     }

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use follow::Follow;
 use gateway::{Certificates, Listener, SessionKeys};
-use model::sort::CollectTree;
 use model::{DistributionName, Host};
 use offload::spawn_blocking;
 use pki::certificates::Supply;
@@ -126,5 +125,5 @@ fn uncovered(world: &World, certificates: &Certificates) -> BTreeSet<(Distributi
     let waits = |one: &&Arc<model::Distribution>| {
         one.orders_certificates() && state.acme().authority().is_some()
     };
-    state.distributions().filter(|one| !waits(one)).flat_map(of).collect_tree()
+    state.distributions().filter(|one| !waits(one)).flat_map(of).collect()
 }

@@ -10,7 +10,6 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use membership::Neighbours;
 use model::NodeName;
-use model::sort::CollectTree;
 use model::test_switches::scaled;
 use tokio::time::timeout;
 use transport::{LinkError, Links, Target};
@@ -30,7 +29,7 @@ pub(crate) struct MeshNodes {
 impl Nodes for MeshNodes {
     fn members(&self) -> BTreeMap<NodeName, bool> {
         let peers = self.neighbours.peers().into_iter().map(|peer| (peer.name, peer.alive));
-        let mut members: BTreeMap<_, _> = peers.collect_tree();
+        let mut members: BTreeMap<_, _> = peers.collect();
         members.insert(self.me.clone(), true);
         members
     }

@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use follow::nodes::Handlers;
 use machine::Machine;
-use model::sort::{self, CollectTree};
 use model::{Member, Moment, NodeName, Region};
 use parking_lot::Mutex;
 use pki::relocation;
@@ -36,7 +35,7 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         let mut founder = founder.lock();
         let state = follow.replica.state();
         let mut peers = follow.members.peers();
-        sort::by_key(&mut peers, |peer| !peer.alive);
+        peers.sort_by_key(|peer| !peer.alive);
         let roster: Vec<_> = peers.iter().filter_map(|peer| state.member(&peer.name)).collect();
         let mut location = founder.locate(request, &roster, Machine.now());
         if let Location::Measure(nodes, _) = &mut location {
@@ -66,7 +65,7 @@ impl Founder {
     fn locate(&mut self, request: Locate, roster: &[&Member], now: Moment) -> Location {
         let Locate { name, far_from } = request;
         let is_listed = |name: &NodeName| roster.iter().any(|member| member.name == *name);
-        let taken: BTreeSet<_> = roster.iter().map(|member| &member.region).collect_tree();
+        let taken: BTreeSet<_> = roster.iter().map(|member| &member.region).collect();
         let digest = RegionsDigest::of(taken.iter().copied());
         if far_from != Some(digest) {
             let nodes = regions::interleave(roster.iter().copied(), |&member| &member.region);

@@ -9,7 +9,6 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::bail;
-use model::sort;
 use serde::Deserialize;
 
 use crate::system::exit::Restart;
@@ -100,7 +99,7 @@ impl Advertise {
     async fn look_up(&self, listen: SocketAddr) -> Vec<SocketAddr> {
         let found = tokio::net::lookup_host(&self.text).await.into_iter().flatten();
         let mut found: Vec<_> = found.filter(|one| one.is_ipv4() || listen.is_ipv6()).collect();
-        sort::by_key(&mut found, |one| {
+        found.sort_by_key(|one| {
             one.is_ipv6()
                 != (listen.is_ipv6() && !(self.prefers_ipv4 && listen.ip().is_unspecified()))
         });

@@ -14,7 +14,6 @@ use crate::origin::SecretValue;
 use crate::redact::{NOT_SHOWN, REFERENCE_START};
 use crate::rule::Rule;
 use crate::secret::Secret;
-use crate::sort::CollectTree;
 
 /// The kind of key that has a secret. A reference holds for only one, so that the secret of a JWT
 /// cannot be sent to an origin as a header.
@@ -64,8 +63,7 @@ impl Distribution {
 
     /// Replaces its references by the secrets of `known`, which is `shown` with references.
     pub fn resolve_references(&mut self, known: &Distribution, shown: &Distribution) {
-        let secrets: BTreeMap<_, _> =
-            shown.secrets().into_iter().zip(known.secrets()).collect_tree();
+        let secrets: BTreeMap<_, _> = shown.secrets().into_iter().zip(known.secrets()).collect();
         self.replace_secrets(&mut |kind, text| {
             let (own_kind, secret) = secrets.get(&(kind, text.to_owned()))?;
             (*own_kind == kind && text.starts_with(REFERENCE_START)).then(|| secret.clone())

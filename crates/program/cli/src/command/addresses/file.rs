@@ -7,7 +7,6 @@ use anyhow::{Context, anyhow, bail, ensure};
 use ipnet::IpNet;
 use model::Prefix;
 use model::limits::rules::ADDRESS_ENTRIES_MAX;
-use model::sort;
 use serde_json::Value;
 use text::table::{Format, Table};
 
@@ -87,7 +86,7 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
             }
         }
     }
-    sort::ascending(&mut all);
+    all.sort();
     all.dedup();
     // With --replace, a failed download would empty the set.
     ensure!(!all.is_empty(), "it has no address");

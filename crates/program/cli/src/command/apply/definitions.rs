@@ -8,7 +8,6 @@ use manage::view::{
     DistributionsRequest, ResourceChange, ResourceRequest, Resources, ResourcesRequest,
 };
 use model::resource::{Document, Key, Kind, Version};
-use model::sort::CollectTree;
 use model::{Definitions, Distribution};
 use serde_json::Value;
 use sitefile::Site;
@@ -33,7 +32,7 @@ impl Known {
         if !versions && site.definitions.iter().all(|one| Definitions::KINDS.contains(&one.kind()))
         {
             let all: Definitions = admin.get_documents("/v1/definitions", DEADLINE).await?;
-            let documents = all.documents().map(|one| (one.key(), one)).collect_tree();
+            let documents = all.documents().map(|one| (one.key(), one)).collect();
             return Ok(Known { documents, versions: None });
         }
         let mut names = BTreeMap::new();

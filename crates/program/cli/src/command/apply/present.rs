@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use manage::view::{DistributionNames, Distributions};
-use model::sort::CollectTree;
 use model::{Distribution, DistributionName};
 
 use super::DEADLINE;
@@ -48,7 +47,7 @@ impl Present {
 /// Asks the mesh about `sites`.
 pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::Result<Present> {
     let admin = &globals.admin;
-    let given: BTreeSet<&str> = sites.iter().map(|site| site.name.as_str()).collect_tree();
+    let given: BTreeSet<&str> = sites.iter().map(|site| site.name.as_str()).collect();
     let others_max = if globals.json { usize::MAX } else { OTHERS_SHOWN_MAX };
     let target = match globals.json {
         true => "/v1/distribution-names".to_owned(),

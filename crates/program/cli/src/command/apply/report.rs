@@ -6,7 +6,6 @@ use std::fmt;
 use manage::difference;
 use manage::view::{Change, OutdatedCopies};
 use model::resource::{Document, Kind};
-use model::sort::CollectTree;
 use model::{Definitions, Distribution, DistributionName};
 use serde::Serialize;
 use terminal::output::{DIM, inline, paint};
@@ -66,7 +65,7 @@ impl Report {
             };
             (one.name.clone(), Changed { change, differences })
         };
-        let distributions: BTreeMap<_, _> = sites.iter().map(changed).collect_tree();
+        let distributions: BTreeMap<_, _> = sites.iter().map(changed).collect();
         let (others, others_total) = (present.others.clone(), present.others_total);
         Report { distributions, others, others_total, dry_run, ..Report::default() }
     }

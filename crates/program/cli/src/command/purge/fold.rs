@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use model::sort::CollectTree;
 use model::{Host, Path, Scope};
 
 /// The number of paths in one directory that are not folded.
@@ -55,7 +54,7 @@ fn crowded(scopes: &[Scope]) -> BTreeSet<Directory> {
         }
     }
     let crowded = paths.into_iter().filter(|((_, directory), _)| directory != "/");
-    crowded.filter(|(_, count)| *count > PATHS_MAX).map(|(directory, _)| directory).collect_tree()
+    crowded.filter(|(_, count)| *count > PATHS_MAX).map(|(directory, _)| directory).collect()
 }
 
 /// The outermost of these directories that holds the path.

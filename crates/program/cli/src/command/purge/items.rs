@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, bail};
-use model::sort::CollectTree;
 use model::{Invalid, Scope, Url};
 
 use crate::command::{url_list, warnings};
@@ -31,7 +30,7 @@ impl Item {
 /// checks that it is a host, and not a directory that lacks its slash.
 pub(super) fn to_paths(scopes: &[Scope], given: &[Item]) -> Vec<String> {
     let unsure = given.iter().filter(|item| item.lacks_scheme);
-    let unsure: BTreeSet<_> = unsure.map(|item| item.scope.host()).collect_tree();
+    let unsure: BTreeSet<_> = unsure.map(|item| item.scope.host()).collect();
     let path = |scope: &Scope| {
         let text = scope.to_string();
         let bare = text.strip_prefix("https://").filter(|_| unsure.contains(&scope.host()));

@@ -41,7 +41,7 @@ pub(super) fn set_search(directory: &Path, user: u32, is_allowed: bool) -> io::R
     if entries.iter().any(|it| [USER, GROUP].contains(&it.tag)) {
         entries.push(Entry { tag: MASK, id: NO_ID, rights: mask | u16::from(is_allowed) });
     }
-    model::sort::ascending(&mut entries);
+    entries.sort();
     let mut value = VERSION.to_vec();
     for Entry { tag, id, rights } in entries {
         value.extend([&tag.to_le_bytes()[..], &rights.to_le_bytes(), &id.to_le_bytes()].concat());

@@ -127,7 +127,7 @@ pub(super) fn is_vacant(directory: &Path) -> bool {
 pub(super) fn clear(from: &Path) -> anyhow::Result<()> {
     let mut all = entries(from)?;
     // The instance says whose files these are, if this is interrupted.
-    model::sort::by_key(&mut all, |it| it.ends_with("instance"));
+    all.sort_by_key(|it| it.ends_with("instance"));
     all.iter().filter(|it| !it.ends_with(MOVED)).try_for_each(|it| remove(it).map(drop))
 }
 

@@ -8,7 +8,6 @@ use http::Method;
 use manage::view::{Candidate, Finding, HitRatioForecast, Rehearsal, RehearsalReport};
 use model::duration::format_compact;
 use model::rehearsal::{FindingKind, Severity};
-use model::sort;
 use serde::Serialize;
 use terminal::output::{self, BAD, DIM, paint};
 use terminal::units::{count, grouped};
@@ -79,7 +78,7 @@ pub(super) async fn run(
     let failing = report.findings.iter().filter(|finding| finding.severity < Severity::Note);
     let mut failed_by: Vec<_> =
         failing.map(|it| it.kind).filter(|it| !allowed.contains(it)).collect();
-    sort::ascending(&mut failed_by);
+    failed_by.sort();
     failed_by.dedup();
     let result = match failed_by.is_empty() {
         false => Gate::Failed,

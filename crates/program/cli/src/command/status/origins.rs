@@ -1,7 +1,6 @@
 //! `shoal status origins`: what all nodes together have seen of origins.
 
 use manage::view::{AvoidedBy, OriginStatus, Origins};
-use model::sort;
 use terminal::output::{BAD, DIM, paint};
 use terminal::table::{Fit, Right, Table, truncate};
 use terminal::units::{count, grouped};
@@ -83,7 +82,7 @@ fn add_row(table: &mut Table<8>, one: &OriginStatus) {
 fn troubles(one: &OriginStatus) -> Vec<String> {
     let mut lines = Vec::new();
     let mut reasons: Vec<&str> = one.avoided_by.iter().map(|by| by.reason.as_str()).collect();
-    sort::ascending(&mut reasons);
+    reasons.sort();
     reasons.dedup();
     for reason in reasons {
         let by = one.avoided_by.iter().filter(|by| by.reason == reason);

@@ -17,7 +17,6 @@ use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::limits::tunnels::UPLINKS;
-use model::sort::CollectTree;
 use model::{DefinitionName, NodeName, TokenSecret};
 use node::logging::{self, LogForm, LogLevel};
 use parking_lot::Mutex;
@@ -265,7 +264,7 @@ impl Connector {
     /// The addresses to dial. Those of the token count only while no node tells of better ones.
     async fn candidates(&self) -> BTreeSet<SocketAddr> {
         let told = self.nodes.iter().filter(|(name, _)| self.wants(name));
-        let mut all: BTreeSet<_> = told.map(|(_, address)| *address).collect_tree();
+        let mut all: BTreeSet<_> = told.map(|(_, address)| *address).collect();
         if self.welcomed.is_empty() {
             all.extend(&self.token.addresses);
         }

@@ -12,7 +12,6 @@ use bytes::Bytes;
 use control::{CommandId, Epochs, Fingerprint, Outcome, Record, Refusal, Times};
 use follow::encoding::{decode_envelope, decode_state, encode_envelope, encode_state};
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
-use model::sort::CollectTree;
 use model::{
     DistributionName, Host, Instance, Invalidation, LogPosition, Member, NodeName, Secret,
 };
@@ -75,7 +74,7 @@ pub(super) fn convert_snapshot(bytes: &Bytes, secret: Secret) -> anyhow::Result<
     let old: Snapshot = codec::decode(bytes, SNAPSHOT_BYTES_MAX)?;
     let documents = old.distributions.values().map(Distribution::document);
     let documents = documents.collect::<Result<Vec<_>, _>>()?;
-    let running: BTreeMap<_, _> = old.roster.keys().map(|name| (name, PLACEHOLDER)).collect_tree();
+    let running: BTreeMap<_, _> = old.roster.keys().map(|name| (name, PLACEHOLDER)).collect();
     let purges = old.purges.iter().map(|(name, [hard, soft])| (name, floor(hard, soft)));
     let outcomes = old.outcome_order.iter().filter_map(|id| {
         let (position, verdict, fingerprint) = old.outcomes.get(id)?.clone();

@@ -12,7 +12,6 @@ use control::State;
 use flow::health::REVIEW;
 use machine::Machine;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
-use model::sort::CollectTree;
 use model::{DistributionName, Moment, Tier};
 use parking_lot::{Mutex, MutexGuard};
 use ports::OriginReport;
@@ -142,7 +141,7 @@ impl Origins {
                 let record = known.and_then(|known| known.get(id)).cloned();
                 (id.clone(), record.unwrap_or_default())
             };
-            let origins: BTreeMap<_, _> = ids.map(record).collect_tree();
+            let origins: BTreeMap<_, _> = ids.map(record).collect();
             room -= origins.len();
             listed.insert(distribution.name.clone(), origins);
         }
