@@ -6,7 +6,7 @@
 //!
 //! The content is one message of `wire::codec` (version byte first) and its checksum.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 use wire::codec;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::directory::sync_directory;
 use crate::memory::Memory;
 
 /// The file with the snapshot of Raft's state machine.
@@ -73,10 +74,13 @@ impl SnapshotFile {
                 return memory.access(|content| drop(content.files.insert(self.name, bytes)));
             }
         };
-        text::replace(&directory.join(self.name), 0o666, &mut |file| {
-            file.write_all(&message)?;
-            file.write_all(&checksum)
-        })
+        let next = directory.join(format!("{}.new", self.name));
+        let mut file = File::create(&next)?;
+        file.write_all(&message)?;
+        file.write_all(&checksum)?;
+        file.sync_all()?;
+        fs::rename(&next, directory.join(self.name))?;
+        sync_directory(directory)
     }
 
     fn bytes(&self) -> io::Result<Option<Bytes>> {
