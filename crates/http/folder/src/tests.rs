@@ -271,7 +271,7 @@ fn password_holds_however_its_path_is_written() {
 async fn settings_may_be_in_another_encoding_or_elsewhere_and_a_removed_header_is_a_new_version() {
     let (home, origin) = site();
     let text = "\u{feff}# für uns\r\n/*\r\n  X-A: 1\r\n".encode_utf16();
-    let path = write(&home, "../elsewhere", &Vec::from_iter(text.flat_map(u16::to_le_bytes)));
+    let path = write(&home, "../elsewhere", Vec::from_iter(text.flat_map(u16::to_le_bytes)));
     symlink(&path, home.path().join("www/_headers")).unwrap();
     let response = get(&origin, "/about.html", "").await;
     assert!(response.contains("x-a: 1"), "{response}");
