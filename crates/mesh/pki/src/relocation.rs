@@ -14,12 +14,16 @@ use wire::enrol::{Enrolment, Short};
 
 use crate::certify::Certifier;
 use crate::commit::commit;
-use crate::renewal::Papers;
+use crate::renewal::OwnCertificate;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Stores the certificate of the invitation with `secret`, for this node's present key.
-pub async fn install(papers: &Papers, certifier: &Certifier, secret: Short) -> Result<(), Refused> {
+pub async fn install(
+    papers: &OwnCertificate,
+    certifier: &Certifier,
+    secret: Short,
+) -> Result<(), Refused> {
     let Member { name, tiers, .. } = &certifier.me;
     if let Some(region) = &papers.configured_region {
         return Err(Refused(format!(
@@ -38,7 +42,7 @@ pub async fn install(papers: &Papers, certifier: &Certifier, secret: Short) -> R
 }
 
 /// Updates the roster whenever this node has begun to use a certificate for another region.
-pub async fn update_roster(papers: Arc<Papers>, certifier: Arc<Certifier>) {
+pub async fn update_roster(papers: Arc<OwnCertificate>, certifier: Arc<Certifier>) {
     let Certifier { me, follow, links, .. } = &*certifier;
     let mut announced = me.region.clone();
     loop {

@@ -21,7 +21,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// The certificate that this node uses.
-pub struct Papers {
+pub struct OwnCertificate {
     data_dir: PathBuf,
     pub directory: PathBuf,
     /// The region in the settings; the node would not start with a certificate for another.
@@ -30,14 +30,14 @@ pub struct Papers {
     current: ArcSwap<Credentials>,
 }
 
-impl Papers {
+impl OwnCertificate {
     /// The files in `tls_dir`, which hold `credentials`.
     pub fn new(
         [data_dir, tls_dir]: [&Path; 2],
         configured_region: Option<Region>,
         credentials: Arc<Credentials>,
-    ) -> Papers {
-        Papers {
+    ) -> OwnCertificate {
+        OwnCertificate {
             data_dir: data_dir.to_owned(),
             directory: tls_dir.to_owned(),
             configured_region,
@@ -99,7 +99,7 @@ fn pause(validity: Validity) -> Duration {
 }
 
 /// Keeps the certificate valid, for as long as the node runs.
-pub async fn keep(papers: Arc<Papers>, links: Links, certifier: Arc<Certifier>) {
+pub async fn keep(papers: Arc<OwnCertificate>, links: Links, certifier: Arc<Certifier>) {
     let (mut used, mut told) = (String::new(), None);
     let mut retry_at = UNIX_EPOCH;
     loop {
@@ -132,7 +132,7 @@ pub async fn keep(papers: Arc<Papers>, links: Links, certifier: Arc<Certifier>) 
     }
 }
 
-fn adopt(papers: &Papers, links: &Links, credentials: &Arc<Credentials>) {
+fn adopt(papers: &OwnCertificate, links: &Links, credentials: &Arc<Credentials>) {
     match links.renew(credentials) {
         Ok(()) => {
             papers.current.store(credentials.clone());
@@ -142,7 +142,7 @@ fn adopt(papers: &Papers, links: &Links, credentials: &Arc<Credentials>) {
     }
 }
 
-async fn renew(papers: &Papers, certifier: &Certifier, old: &Credentials) {
+async fn renew(papers: &OwnCertificate, certifier: &Certifier, old: &Credentials) {
     let key = old.key();
     let issued = certifier.renew(old).await;
     let installed = issued.and_then(|issued| {

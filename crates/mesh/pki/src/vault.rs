@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, seal};
 
 use crate::commit::commit;
-use crate::renewal::Papers;
+use crate::renewal::OwnCertificate;
 
 /// The file of this edge's key in its data directory.
 const FILE: &str = "edge.key";
@@ -57,7 +57,7 @@ pub enum VaultError {
 /// The vault of the mesh, and what this node has of its keys.
 pub struct Vault {
     me: Member,
-    papers: Arc<Papers>,
+    papers: Arc<OwnCertificate>,
     follow: Arc<Follow>,
     neighbours: Arc<Neighbours>,
     /// The key of this node, if it is an edge with HTTPS.
@@ -70,7 +70,7 @@ impl Vault {
     /// The vault, for a node that cannot open it.
     pub fn new(
         me: &Member,
-        papers: &Arc<Papers>,
+        papers: &Arc<OwnCertificate>,
         follow: &Arc<Follow>,
         neighbours: &Arc<Neighbours>,
     ) -> Vault {

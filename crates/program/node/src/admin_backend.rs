@@ -25,7 +25,7 @@ use model::{
     Sealed, SecretName,
 };
 use offload::spawn_blocking;
-use pki::renewal::Papers;
+use pki::renewal::OwnCertificate;
 use tokio::sync::oneshot;
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
@@ -43,7 +43,7 @@ use crate::serving::trial;
 struct Backend {
     services: Arc<Services>,
     group: Group,
-    papers: Arc<Papers>,
+    papers: Arc<OwnCertificate>,
     directory: Arc<Directory>,
     control: Arc<Control>,
     me: Member,

@@ -21,7 +21,7 @@ use follow::nodes::Handlers;
 use machine::Machine;
 use manage::Manager;
 use pki::certify::Certifier;
-use pki::renewal::Papers;
+use pki::renewal::OwnCertificate;
 use pki::vault::Vault;
 use relay::Relay;
 use serve::World;
@@ -64,7 +64,7 @@ pub(crate) struct Sources {
     pub(crate) counting: Arc<Mutex<()>>,
     pub(crate) certifier: Arc<Certifier>,
     pub(crate) certificates: Arc<OnceLock<Arc<gateway::Certificates>>>,
-    pub(crate) papers: Arc<Papers>,
+    pub(crate) papers: Arc<OwnCertificate>,
     pub(crate) access_keys: Arc<Credentials<AccessKey>>,
     pub(crate) dns_records: Arc<DnsRecords>,
     pub(crate) manager: Arc<OnceLock<Manager>>,

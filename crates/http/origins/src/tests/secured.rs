@@ -27,7 +27,7 @@ struct Authority {
 }
 
 /// A certificate with its key, in PEM.
-struct Papers {
+struct OwnCertificate {
     chain: String,
     key: String,
 }
@@ -42,10 +42,10 @@ impl Authority {
         Authority { issuer: Issuer::new(params, key), pem }
     }
 
-    fn issue(&self, names: &[&str], [from, until]: [i32; 2]) -> Papers {
+    fn issue(&self, names: &[&str], [from, until]: [i32; 2]) -> OwnCertificate {
         let (params, key) = (params(names, [from, until]), KeyPair::generate().unwrap());
         let chain = params.signed_by(&key, &self.issuer).unwrap().pem();
-        Papers { chain, key: key.serialize_pem() }
+        OwnCertificate { chain, key: key.serialize_pem() }
     }
 }
 
@@ -58,15 +58,15 @@ fn params(names: &[&str], [from, until]: [i32; 2]) -> CertificateParams {
 }
 
 /// As `openssl req -x509` makes it: an authority's and a server's at once.
-fn self_signed(name: &str) -> Papers {
+fn self_signed(name: &str) -> OwnCertificate {
     let mut params = params(&[name], [2020, 2090]);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let key = KeyPair::generate().unwrap();
-    Papers { chain: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
+    OwnCertificate { chain: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
 }
 
 /// An origin that shows `papers`, and whose settings have `roots`.
-async fn secured<F, A>(papers: &Papers, roots: &str, alpn: &[&str], play: F) -> Stage
+async fn secured<F, A>(papers: &OwnCertificate, roots: &str, alpn: &[&str], play: F) -> Stage
 where
     F: Fn(usize, TlsStream<TcpStream>) -> A + Clone + Send + Sync + 'static,
     A: Future<Output = ()> + Send + 'static,

@@ -12,7 +12,7 @@ use follow::Replica;
 use machine::Machine;
 use model::test_switches::scaled;
 use model::{Instance, LogPosition, Member};
-use pki::renewal::{self, Papers};
+use pki::renewal::{self, OwnCertificate};
 use transport::{Credentials, Identity, Links, Local};
 use wire::hello::Mesh;
 
@@ -36,7 +36,7 @@ pub(crate) struct Foundation {
     /// Connections to peers.
     pub(crate) links: Links,
     /// The certificate of this node.
-    pub(crate) papers: Arc<Papers>,
+    pub(crate) papers: Arc<OwnCertificate>,
     /// The addresses of peers.
     pub(crate) directory: Arc<Directory>,
     /// Passes messages from peers to the part that handles them.
@@ -62,7 +62,7 @@ impl Foundation {
     pub(crate) async fn lay(config: &Config) -> anyhow::Result<Foundation> {
         let credentials = Arc::new(load_credentials(config)?);
         let identity = credentials.identity().clone();
-        let papers = Arc::new(Papers::new(
+        let papers = Arc::new(OwnCertificate::new(
             [&config.data_dir, &config.tls_dir],
             config.region.clone(),
             credentials.clone(),
