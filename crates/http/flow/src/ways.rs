@@ -28,7 +28,7 @@ const BURST: Duration = Duration::from_secs(2);
 /// What a relay may add to a request that would find a connection open: a twentieth, and this.
 const TOLERATED: Duration = Duration::from_millis(5);
 /// How long requests stay direct after a login that is bound to its connection, or a long response.
-const DIRECT_FOR: Duration = Duration::from_secs(60 * 60);
+pub const DIRECT_FOR: Duration = Duration::from_secs(60 * 60);
 /// A response is long from this size or time on. It gains little from a relay, would use up its
 /// uplink, and may outlast its restart.
 pub const LONG_BYTES: u64 = 1024 * 1024;
@@ -58,6 +58,7 @@ pub struct PassedRequest<'a> {
     /// Whether it may be sent twice.
     pub is_read: bool,
     /// Whether the site names the origin's shields, or this node has no share of `requests_max`.
+    /// Not so for a viewer whose login is bound to a connection.
     pub needs_shield: bool,
     /// Its group of paths; `None` if speed is no reason to relay it.
     pub paths: Option<u64>,
@@ -216,11 +217,11 @@ impl Ways {
     /// The way of a `request` that is sent `now`.
     pub fn choose(&mut self, now: Moment, connections: Connections, request: PassedRequest) -> Way {
         self.note_request(now, connections, request.is_read);
-        if now < self.direct_until {
-            return Way::Direct;
-        }
         if request.is_read && request.needs_shield {
             return Way::AnyShield;
+        }
+        if now < self.direct_until {
+            return Way::Direct;
         }
         let is_short = request.paths.is_some_and(|paths| !self.is_long(now, paths));
         let Some(relay) = &mut self.relay else { return Way::Direct };
@@ -429,6 +430,15 @@ mod tests {
         let mut ways = measured(90, [90; 3], 1);
         assert!(!ways.review(at(5), None));
         assert!(ways.review(at(10), Some(&shield())));
+    }
+
+    #[test]
+    fn neither_large_responses_nor_the_logins_of_others_keep_a_read_from_a_named_shield() {
+        let mut ways = Ways::default();
+        (0..=LONG_PATHS_MAX as u64).for_each(|paths| ways.note_long(at(1), paths));
+        ways.note_login(at(1));
+        let request = PassedRequest { needs_shield: true, ..READ };
+        assert_eq!(ways.choose(at(2), TLS, request), Way::AnyShield);
     }
 
     #[test]

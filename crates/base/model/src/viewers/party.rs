@@ -10,7 +10,9 @@ use crate::viewer::Viewer;
 
 /// A hash of a viewer's address, or of its network for IPv6, where one viewer has a whole network.
 /// 24 bits are enough to tell viewers apart, and do not reveal who they are.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 #[serde(transparent)]
 pub struct Party(u32);
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flow::nearest::NOTICEABLE;
-use flow::ways::{Connections, MEASUREMENTS, OriginRtts, PassedRequest, Way};
+use flow::ways::{Connections, DIRECT_FOR, MEASUREMENTS, OriginRtts, PassedRequest, Way};
 use futures_util::FutureExt;
 use futures_util::future::join;
 use model::limits::origins::REPLAY_BYTES_MAX;
@@ -42,9 +42,13 @@ pub(super) fn choose(
         is_indirect: !origin.via.is_empty(),
         keepalive: origin.keepalive_timeout(),
     };
+    let viewer =
+        || (CacheKey::of(&[resolved.distribution.name.as_str().as_bytes()]), outgoing.party);
+    let logins = &world.fills.marks.logins;
     let mut ways = health.ways.lock();
     if authenticates_connection(outgoing.headers.base()) {
         ways.note_login(now);
+        logins.set(viewer(), (), now, DIRECT_FOR);
     }
     if ways.take_review(now) {
         let candidate = candidate(world, origin)
@@ -65,7 +69,7 @@ pub(super) fn choose(
     let may_be_faster = ways.has_relay() && may_relay_for(origin) && is_short(origin, outgoing);
     let request = PassedRequest {
         is_read: outgoing.may_be_repeated(),
-        needs_shield: !has_share || names_shields(shielded),
+        needs_shield: (!has_share || names_shields(shielded)) && !logins.has(viewer(), now),
         paths: may_be_faster.then(|| group_of(path)),
         via: &origin.via,
     };

@@ -47,6 +47,8 @@ pub(crate) struct Marks {
     /// The servers that the log has named since redirects to them are not followed, and their number
     /// for each site.
     pub(crate) unfollowed: MarkTable<CacheKey, u8>,
+    /// The viewers of each site who have sent a login that is bound to its connection to the origin.
+    pub(crate) logins: MarkTable<(CacheKey, model::Party)>,
     /// The images that a worker has refused, by the key of their content.
     pub(crate) bad_images: MarkTable<CacheKey, ImageFailure>,
     /// The sizes of images that this edge has not got. Any new entry of the log ends such a mark.
