@@ -147,11 +147,14 @@ pub(super) fn report(
     purpose: Purpose,
     outcome: Result<StatusCode, &OriginError>,
 ) {
-    health.note_outcome(match outcome.map_err(Blame::of) {
-        Ok(status) => fails(status, purpose).then(|| status.to_string()),
-        Err(Blame::Origin(_, cause) | Blame::Request(cause)) => Some(cause.to_owned()),
-        Err(Blame::Nobody) => return,
-    });
+    health.note_outcome(
+        &origin.id,
+        match outcome.map_err(Blame::of) {
+            Ok(status) => fails(status, purpose).then(|| status.to_string()),
+            Err(Blame::Origin(_, cause) | Blame::Request(cause)) => Some(cause.to_owned()),
+            Err(Blame::Nobody) => return,
+        },
+    );
     if purpose == Purpose::Viewers {
         let report = OriginReport { distribution: site, origin: &origin.id, status: outcome.ok() };
         world.journal.origin_answered(&report);

@@ -51,8 +51,6 @@ pub type Mark = u32;
 /// The health of one origin.
 #[derive(Default)]
 pub(crate) struct OriginHealth {
-    /// The id of the first origin of its site that has named it.
-    id: String,
     /// Its name and port.
     pub(crate) server: String,
     pub(crate) adaptive: AdaptiveLimits,
@@ -74,7 +72,8 @@ struct Record {
     failures: Failures,
     checks: Checks,
     check_outcome: CheckOutcome,
-    outcomes: Outcomes,
+    /// One for each origin of its site that names it.
+    outcomes: Vec<Outcomes>,
 }
 
 /// What this node thinks of one origin.
@@ -134,7 +133,6 @@ impl HealthTable {
         }
         record.checks.hear(Moment::START, hint(!mark_of(&address)));
         let health = Arc::new(OriginHealth {
-            id: origin.id.clone(),
             server,
             record: Mutex::new(record),
             ..OriginHealth::default()
@@ -142,10 +140,6 @@ impl HealthTable {
         let (site, name, port, tls) = address;
         all.insert((site, name.into_owned().into(), port, tls), health.clone());
         health
-    }
-
-    fn all(&self) -> Vec<(DistributionName, Arc<OriginHealth>)> {
-        self.by_address.lock().iter().map(|((site, ..), it)| (site.clone(), it.clone())).collect()
     }
 
     /// What this node thinks of `origin`: the worse, if it is asked both with and without TLS.

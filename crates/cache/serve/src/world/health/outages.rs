@@ -6,15 +6,19 @@
 use std::mem;
 use std::time::Duration;
 
+use control::State;
 use flow::health::{Change, Health, Tally};
 use flow::{Admission, Fault};
 use model::{DistributionName, Moment};
 use ports::{Journal, OriginError, OutageChange};
 
-use super::{HealthTable, OriginHealth, Record};
+use super::{HealthTable, OriginHealth, Record, address_of};
 
 /// The shortest time between two lines about the cause of one outage.
 const CAUSES_APART: Duration = Duration::from_secs(10);
+
+/// Reviews without a request after which an origin is forgotten that no site names.
+const IDLE_REVIEWS_MAX: u32 = 30;
 
 /// An origin that fails, as one node sees it.
 #[derive(Clone, Debug)]
@@ -65,9 +69,15 @@ impl Blame<'_> {
     }
 }
 
-/// The outcomes at one origin.
+/// The outcomes at one origin of a site.
 #[derive(Default)]
 pub(super) struct Outcomes {
+    id: String,
+    /// Whether the site has named this server under that id. A function, a redirect or a rollout can
+    /// lead to others.
+    is_configured: bool,
+    /// The reviews since its last request.
+    idle_reviews: u32,
     health: Health,
     /// Those since the last review, and the cause of their first failure.
     tally: Tally,
@@ -78,8 +88,9 @@ pub(super) struct Outcomes {
 
 impl OriginHealth {
     /// Counts a request, with the cause if it has failed.
-    pub(crate) fn note_outcome(&self, failure: Option<String>) {
-        let Outcomes { tally, cause, .. } = &mut self.record.lock().outcomes;
+    pub(crate) fn note_outcome(&self, id: &str, failure: Option<String>) {
+        let mut record = self.record.lock();
+        let Outcomes { tally, cause, .. } = record.outcomes_of(id);
         tally.requests += 1;
         tally.failed += u64::from(failure.is_some());
         tally.ends_well = failure.is_none();
@@ -89,42 +100,74 @@ impl OriginHealth {
 
 impl HealthTable {
     /// Judges all origins. This is to be called once in each [`flow::health::REVIEW`].
-    pub fn review(&self, now: Moment, journal: &dyn Journal) {
-        for (site, health) in self.all() {
-            let Some((change, cause)) = health.record.lock().review(now) else { continue };
-            journal.outage_changed(&OutageChange {
-                site: &site,
-                origin: &health.id,
-                change,
-                cause,
-            });
+    pub fn review(&self, now: Moment, state: &State, journal: &dyn Journal) {
+        let all = self.by_address.lock().clone();
+        for (address, health) in &all {
+            let (site, .., tls) = address;
+            let origins = state.distribution(site).into_iter().flat_map(|it| &it.origins);
+            let named = origins.filter(|it| address_of(site, it, *tls) == *address);
+            let changes = health.record.lock().review(now, named.map(|it| &*it.id));
+            for (origin, (change, cause)) in changes {
+                journal.outage_changed(&OutageChange { site, origin: &origin, change, cause });
+            }
         }
     }
 
     /// The origins that fail, also those of rollouts, functions and followed redirects.
     pub fn outages(&self, now: Moment) -> Vec<Outage> {
-        let outages = self.all().into_iter().filter_map(|(site, health)| {
+        let mut all = Vec::new();
+        for ((site, ..), health) in &*self.by_address.lock() {
             let Record { outcomes, checks, breaker, .. } = &*health.record.lock();
-            outcomes.health.is_failing().then(|| Outage {
-                site,
-                origin: health.id.clone(),
-                problem_since: outcomes.health.failing_since(now),
+            all.extend(outcomes.iter().filter(|it| it.health.is_failing()).map(|it| Outage {
+                site: site.clone(),
+                origin: it.id.clone(),
+                problem_since: it.health.failing_since(now),
                 fault: checks.own_fault(now).or(breaker.trip()),
-            })
-        });
-        outages.collect()
+            }));
+        }
+        all
     }
 }
 
+/// What is to be logged, with the cause.
+type News = (Option<Change>, String);
+
 impl Record {
-    /// What is to be logged, with the cause.
-    fn review(&mut self, now: Moment) -> Option<(Option<Change>, String)> {
+    fn outcomes_of(&mut self, id: &str) -> &mut Outcomes {
+        let at = self.outcomes.iter().position(|it| it.id == id).unwrap_or_else(|| {
+            self.outcomes.push(Outcomes { id: id.to_owned(), ..Outcomes::default() });
+            self.outcomes.len() - 1
+        });
+        &mut self.outcomes[at]
+    }
+
+    /// `named` are the ids under which the site names this server now.
+    fn review<'a>(
+        &mut self,
+        now: Moment,
+        named: impl Iterator<Item = &'a str> + Clone,
+    ) -> Vec<(String, News)> {
+        named.clone().for_each(|id| self.outcomes_of(id).is_configured = true);
+        self.outcomes.retain(|it| match it.is_configured {
+            true => named.clone().any(|id| id == it.id),
+            false => it.tally.requests > 0 || it.idle_reviews < IDLE_REVIEWS_MAX,
+        });
         // Viewers still get the responses of a slow origin.
         let avoided = self.checks.own_fault(now).or(match self.breaker.admission(now) {
             Admission::Avoid(fault) if fault != Fault::Slow => Some(fault),
             Admission::Avoid(_) | Admission::Go | Admission::Probe | Admission::Spare => None,
         });
-        let Outcomes { health, tally, cause, logged } = &mut self.outcomes;
+        let news = |it: &mut Outcomes| {
+            it.review(now, avoided.filter(|_| it.is_configured)).map(|news| (it.id.clone(), news))
+        };
+        self.outcomes.iter_mut().filter_map(news).collect()
+    }
+}
+
+impl Outcomes {
+    fn review(&mut self, now: Moment, avoided: Option<Fault>) -> Option<News> {
+        let Outcomes { health, tally, cause, logged, idle_reviews, .. } = self;
+        *idle_reviews = if tally.requests > 0 { 0 } else { idle_reviews.saturating_add(1) };
         let change =
             health.review(now, Tally { is_avoided: avoided.is_some(), ..mem::take(tally) });
         let cause = match (change, cause.take()) {
@@ -142,5 +185,33 @@ impl Record {
         };
         *logged = Some((cause.clone(), now));
         Some((change, cause))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failing(health: &OriginHealth, second: u64, named: &[&'static str]) -> Vec<String> {
+        let mut record = health.record.lock();
+        record.review(Moment::at(Duration::from_secs(second)), named.iter().copied());
+        record.outcomes.iter().filter(|it| it.health.is_failing()).map(|it| it.id.clone()).collect()
+    }
+
+    #[test]
+    fn an_outage_is_that_of_one_id_and_ends_when_the_site_names_another_server() {
+        let health = OriginHealth::default();
+        health.note_outcome("web", None);
+        health.note_outcome("api", Some("503".into()));
+        assert_eq!(failing(&health, 1, &["web", "api"]), ["api"]);
+        assert!(failing(&health, 2, &["web"]).is_empty());
+    }
+
+    #[test]
+    fn a_server_that_no_site_names_is_forgotten_without_requests() {
+        let health = OriginHealth::default();
+        health.note_outcome("web", Some("503".into()));
+        let mut reviews = (1..).map(|second| failing(&health, second, &[]));
+        assert_eq!(reviews.position(|it| it.is_empty()), Some(IDLE_REVIEWS_MAX as usize + 1));
     }
 }

@@ -120,7 +120,7 @@ impl Origins {
             self.list(&world.ledger.state());
             tokio::time::sleep(REVIEW).await;
             let now = Machine.now();
-            world.health.review(now, &*world.journal);
+            world.health.review(now, &world.ledger.state(), &*world.journal);
             self.each(|_, _, record| {
                 let seen = &mut *record.seen();
                 seen.answered_at =
