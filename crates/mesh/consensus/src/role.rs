@@ -95,7 +95,7 @@ pub(crate) async fn publish(
             let now = metrics.borrow_and_update();
             match &now.running_state {
                 Ok(()) | Err(Fatal::Stopped) => {}
-                Err(reason) => tracing::error!(%reason, "the raft group stopped for good"),
+                Err(reason) => tracing::error!(%reason, "the raft group has stopped"),
             }
             Role::of(&now, committed, patience)
         };

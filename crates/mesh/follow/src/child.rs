@@ -32,6 +32,8 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY: Duration = Duration::from_millis(100);
 /// How often the choice of parent is checked while following one.
 const RECONSIDER: Duration = Duration::from_secs(2);
+/// How long a node may wait for its disk before it leaves its parent.
+const STORE_TIMEOUT: Duration = Duration::from_secs(7);
 /// How many checks in a row must find a better parent before the present one is left.
 const SECOND_BEST_MAX: u32 = 5;
 /// The number of former parents that are acknowledged to at the same time.
@@ -101,35 +103,62 @@ async fn follow_one(node: &Follow, parent: &NodeName, has_parent: &AtomicBool) -
     };
     let Channel { mut outgoing, mut incoming } = channel;
     has_parent.store(true, Ordering::Relaxed);
-    let better = {
-        let down = std::pin::pin!(take(node, parent, &mut incoming));
+    let mut down = take(node, parent, &mut incoming).boxed();
+    let reason = {
         let up = std::pin::pin!(acknowledge::upward(node, &mut outgoing));
         let watch = std::pin::pin!(reconsider(node, parent));
-        matches!(select(select(down, up), watch).await, Either::Right(_))
+        match select(select(&mut down, up), watch).await {
+            Either::Left(_) => None,
+            Either::Right((reason, _)) => Some(reason),
+        }
     };
     has_parent.store(false, Ordering::Relaxed);
-    if better { Parted::Better(outgoing, incoming) } else { Parted::Lost }
+    match reason {
+        None => Parted::Lost,
+        Some(Reason::OtherParent) => {
+            drop(down);
+            Parted::Better(outgoing, incoming)
+        }
+        Some(Reason::Disk) => {
+            // The parent stops sending leases, for whose end each purge would wait.
+            drop(outgoing);
+            down.await;
+            Parted::Lost
+        }
+    }
+}
+
+/// Why a node leaves a parent that works.
+enum Reason {
+    OtherParent,
+    /// It has waited for seconds to store a change, and applies nothing meanwhile.
+    Disk,
 }
 
 /// Returns when the parent should no longer be followed, or when a better one has been available
 /// for some time. So after a failure, the log soon flows through nearby regionals again.
-async fn reconsider(node: &Follow, parent: &NodeName) {
+async fn reconsider(node: &Follow, parent: &NodeName) -> Reason {
     let mut second_best = 0;
     while second_best < SECOND_BEST_MAX {
         node.host.sleep(RECONSIDER).await;
+        if node.storing_since.lock().is_some_and(|it| node.host.now().since(it) >= STORE_TIMEOUT) {
+            return Reason::Disk;
+        }
         let parents = candidates(node);
         match parents.iter().position(|candidate| candidate == parent) {
-            None => return,
+            None => break,
             Some(0) => second_best = 0,
             Some(_) => second_best += 1,
         }
     }
+    Reason::OtherParent
 }
 
 /// Handles the parent's messages until it falls silent or sends something invalid.
 async fn take(node: &Follow, parent: &NodeName, incoming: &mut Incoming) {
     let mut snapshot: Vec<u8> = Vec::new();
     let mut timeout = SILENCE;
+    node.storing_since.lock().take();
     while let Some(down) = next_message(node, incoming, timeout).await {
         let head = spoken_of(&down);
         if take_one(node, parent, down, &mut snapshot).await.is_err() {

@@ -113,6 +113,8 @@ pub struct Follow {
     incarnation: u64,
     /// Whether the log, as applied here, lists this process.
     is_listed: AtomicBool,
+    /// Since when it waits for its disk to store a change.
+    storing_since: parking_lot::Mutex<Option<model::Moment>>,
     /// The position at which it was listed first.
     listed_since: OnceLock<LogPosition>,
     /// What earlier processes have recorded with [`Shelf::raise_floor`].
@@ -175,6 +177,7 @@ impl Follow {
             instance,
             incarnation: host.dice() as u64,
             is_listed: AtomicBool::new(false),
+            storing_since: parking_lot::Mutex::default(),
             listed_since: OnceLock::new(),
             floor_at_start: shelf.floor(),
             host,

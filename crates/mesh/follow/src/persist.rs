@@ -29,7 +29,7 @@ pub(crate) async fn entries(
     let decoded = Decoded::of(first, entries);
     append(node, first, decoded.entries);
     if let Some(position) = decoded.last_change() {
-        node.shelf.sync(position).await;
+        sync(node, position).await;
     }
     node.replica.apply_decoded(decoded).map(drop)
 }
@@ -53,9 +53,15 @@ async fn snapshot(node: &Follow, snapshot: Bytes) -> Result<(), ApplyError> {
     if state.applied() > node.shelf.last() {
         node.shelf.replace(state.applied(), snapshot);
     }
-    node.shelf.sync(state.applied()).await;
+    sync(node, state.applied()).await;
     node.replica.replace(state);
     Ok(())
+}
+
+async fn sync(node: &Follow, position: LogPosition) {
+    *node.storing_since.lock() = Some(node.host.now());
+    node.shelf.sync(position).await;
+    node.storing_since.lock().take();
 }
 
 /// If the disk lacks entries before these, or has too many, a snapshot replaces them first.

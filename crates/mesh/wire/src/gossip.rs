@@ -123,7 +123,7 @@ pub enum LogFault {
     #[error("the disk under its log is full: free some space, and it continues by itself")]
     Full,
     /// A write takes seconds, or does not return; the node continues by itself when it does.
-    #[error("the disk under its log hangs: check that disk, and it continues by itself")]
+    #[error("the disk under it hangs: check that disk, and it continues by itself")]
     Hung,
     /// Reading or writing failed for another reason.
     #[error("it cannot write its log: check the disk, then restart the node")]
@@ -134,6 +134,14 @@ pub enum LogFault {
 }
 
 impl LogFault {
+    /// What it means for the node. One whose disk hangs still votes while the others need that.
+    pub const fn effect(self) -> &'static str {
+        match self {
+            LogFault::Hung => "cannot write its log",
+            LogFault::Full | LogFault::Io | LogFault::Lost => "does not vote",
+        }
+    }
+
     /// Its name in gossip and in JSON.
     pub const fn as_str(self) -> &'static str {
         match self {

@@ -109,7 +109,8 @@ impl Session {
     pub(super) fn log_faults(&self) -> Vec<Trouble> {
         let live = self.process.facts().into_iter().filter(|(_, (_, is_alive))| *is_alive);
         let trouble = |(name, (facts, _)): (NodeName, (wire::gossip::Facts, bool))| {
-            let what = format!("node {name} does not vote, since {}", facts.log_fault?);
+            let fault = facts.log_fault?;
+            let what = format!("node {name} {}, since {fault}", fault.effect());
             Some(Trouble::new(format!("log/{name}"), what))
         };
         live.filter_map(trouble).collect()

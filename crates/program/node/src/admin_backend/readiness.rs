@@ -28,7 +28,8 @@ pub(super) fn of(node: &Backend) -> Readiness {
     if state.member(&node.me.name).is_none_or(|listed| listed.instance != node.me.instance) {
         return waiting("this node has not joined the mesh yet");
     }
-    let fault = node.group.fault().map(|fault| format!("this node does not vote, since {fault}"));
+    let fault =
+        node.group.fault().map(|fault| format!("this node {}, since {fault}", fault.effect()));
     if fault.is_none() && !follow.is_caught_up() {
         return waiting("catching up with the log");
     }
