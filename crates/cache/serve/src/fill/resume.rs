@@ -29,18 +29,18 @@ use crate::world::World;
 /// How often one body may be resumed.
 pub(crate) const ATTEMPTS_MAX: u32 = 3;
 
-/// The rest of the body that `writer` has begun, with its own head; `None` if the same response is
-/// not available.
+/// The rest of a body after `written_bytes`, with its own head; `None` if the same response is not
+/// available. The `writer` of a fill may still have those bytes.
 pub(crate) async fn rest(
     world: &Arc<World>,
     request: &CacheRequest,
-    writer: &Writer,
+    (written_bytes, writer): (u64, Option<&Writer>),
     head: &Head,
     sources: &mut Sources,
     occasion: Occasion,
 ) -> Option<(Head, BodyStream)> {
     // The head may have been sent already, so the rest must reflect at least its log position.
-    let from = if head.status == StatusCode::OK { writer.written_bytes() } else { 0 };
+    let from = if head.status == StatusCode::OK { written_bytes } else { 0 };
     let missing = Missing::after(from, &head.headers);
     let start = Known::Start(&missing, occasion);
     let applied = request.applied.max(head.as_of);
@@ -66,13 +66,24 @@ pub(crate) async fn rest(
     }
     let range = ByteRange { first: answered.begins_at, last: u64::MAX };
     let mut body = Cutter::new(answered.body.into_stream(), range);
-    let written = writer.collected_and(&Bytes::new()).filter(|_| range.first == 0);
+    let written =
+        writer.and_then(|it| it.collected_and(&Bytes::new())).filter(|_| range.first == 0);
     let mut is_same = written.is_some() || range.first > 0 || has_strong_etag(head);
     for piece in written.iter().flatten() {
         is_same = is_same && body.skip_same(piece).await;
     }
-    (is_same && body.skip_to(writer.written_bytes()).await)
-        .then_some((answered.head, body.into_rest()))
+    (is_same && body.skip_to(written_bytes).await).then_some((answered.head, body.into_rest()))
+}
+
+/// The same for one viewer, past this node's cache.
+pub(crate) async fn uncached_rest(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    head: &Head,
+    sent_bytes: u64,
+) -> Option<BodyStream> {
+    let mut sources = Sources::on(Route::straight(world, request), None);
+    Some(rest(world, request, (sent_bytes, None), head, &mut sources, Occasion::Wish).await?.1)
 }
 
 async fn first_answer(

@@ -168,8 +168,8 @@ impl FillTask<'_> {
             Sharing::Nobody(_) | Sharing::Private(_) => self.request,
         };
         let occasion = if is_from_origin { Occasion::Completion } else { Occasion::Wish };
-        let rest =
-            resume::rest(self.world, request, &self.writer, head, &mut self.sources, occasion);
+        let written = (self.writer.written_bytes(), Some(&self.writer));
+        let rest = resume::rest(self.world, request, written, head, &mut self.sources, occasion);
         transfer.may_switch = false;
         let Some((rest, body)) = rest.await else {
             // A slow body is better than none.

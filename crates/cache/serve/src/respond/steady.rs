@@ -2,7 +2,8 @@
 //!
 //! The edge looks for the object again, in its cache and in the next tier, and continues where the
 //! viewer is, if it is the same response. This happens only a few times per response, or a viewer
-//! that reads a little now and then could have the whole object fetched each time.
+//! that reads a little now and then could have the whole object fetched each time. After
+//! that, the rest is streamed to this viewer alone.
 
 use std::sync::Arc;
 
@@ -101,9 +102,26 @@ impl Held {
                         None => return Some(Err(BodyError::Evicted)),
                     }
                 }
+                Some(Err(BodyError::Evicted)) => match Box::pin(self.uncached()).await {
+                    Some(body) => self.body = body,
+                    None => return Some(Err(BodyError::Evicted)),
+                },
                 other => return other,
             }
         }
+    }
+
+    /// The rest of the body as a stream that no eviction ends.
+    async fn uncached(&mut self) -> Option<BodyStream> {
+        let Held { world, request, steady, .. } = self;
+        let head = match &steady.head {
+            First::Stored(head) => &head.unpacked(),
+            First::Filling(fill_head) => &fill_head.head,
+        };
+        let stream = resume::uncached_rest(world, request, head, steady.first).await?;
+        let Some(last) = steady.last else { return Some(stream) };
+        let wanted = ByteRange { first: 0, last: last.checked_sub(steady.first)? };
+        Some(Body::Stream { stream, bytes: None }.slice(wanted).into_stream())
     }
 
     /// The rest of the body, if the same response is found again.
