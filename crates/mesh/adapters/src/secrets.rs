@@ -44,7 +44,9 @@ pub async fn keep(node: Node, secret: Arc<dyn VoterSecret>) {
             if !confirmed.contains(&false) {
                 delivered = due;
             }
-            if confirmed.contains(&true) && !node.group.role().voter && state() == before {
+            // While its log has a fault, a voter only seems to have lost its vote.
+            let is_no_voter = !node.group.role().voter && node.group.fault().is_none();
+            if confirmed.contains(&true) && is_no_voter && state() == before {
                 secret.delete().await;
             }
         }
