@@ -11,6 +11,8 @@ use wire::hello::Reason;
 
 /// The pause between two rounds of connections.
 const ROUND: Duration = Duration::from_secs(2);
+/// The rounds from one attempt to the next, while only other members are missing.
+const ROUNDS_WHILE_DEAD: u32 = 5;
 
 /// The seeds of a node.
 #[derive(Clone)]
@@ -68,11 +70,14 @@ impl Seeds {
     }
 
     /// Looks the seeds up and connects to them whenever this node has no lease: all addresses in
-    /// the roster may be out of date, and a connection tells both ends the present ones.
+    /// the roster may be out of date, and a connection tells both ends the present ones. It does so
+    /// less often while a member is dead, which may be the seed itself, and know no present address.
     pub(crate) async fn reconnect(self, follow: Arc<Follow>) {
-        loop {
+        for round in (0..ROUNDS_WHILE_DEAD).cycle() {
             tokio::time::sleep(ROUND).await;
-            if follow.valid_until().is_none_or(|until| until < follow.host.now()) {
+            if follow.valid_until().is_none_or(|until| until < follow.host.now())
+                || round == 0 && follow.members.peers().iter().any(|peer| !peer.alive)
+            {
                 self.identify(ROUND).await;
             }
         }

@@ -18,6 +18,8 @@ use crate::scenario::Profile;
 
 /// The pause between two attempts to join, or to reach the seed.
 const RETRY: Duration = Duration::from_millis(500);
+/// So many of them pass between two while only other members are missing.
+const RETRIES_WHILE_DEAD: u32 = 20;
 /// The timeout of one attempt to join.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -84,8 +86,10 @@ pub(super) async fn stay_listed(station: Station, follow: Arc<Follow>) {
         setting.scenario.members.iter().for_each(|other| follow.add_seed(other.name.clone()));
     }
     let mut has_joined = false;
-    loop {
-        if node != 0 && follow.valid_until().is_none_or(|until| until < follow.host.now()) {
+    for round in (0..RETRIES_WHILE_DEAD).cycle() {
+        let lacks_lease = follow.valid_until().is_none_or(|until| until < follow.host.now());
+        let lacks_peer = round == 0 && follow.members.peers().iter().any(|peer| !peer.alive);
+        if node != 0 && (lacks_lease || lacks_peer) {
             network.introduce(Way { from: node, to: 0 });
         }
         let listed = replica.state().member(&me.name).cloned();
