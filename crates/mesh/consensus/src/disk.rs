@@ -216,7 +216,7 @@ fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
     let lock = lock(&directory)?;
     let (home, met) = (directory.join(HOME), |source| ConsensusError::met(&directory, source));
     rewrite::recover(&directory).map_err(unusable)?;
-    let mut db = config(&home).open().map_err(|error| refused(&directory, error))?;
+    let mut db = open_database(&home).map_err(|error| refused(&directory, error))?;
     let is_new = !db.was_recovered();
     if rewrite::is_due(&db).unwrap_or(false) {
         db = rewrite::run(&directory, db).map_err(met)?;
@@ -227,6 +227,22 @@ fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
     let trees = [(*db).clone(), tree("log")?, tree("journal")?].map(Tree::Sled);
     let open = Open { db, log, is_new, _lock: lock };
     Ok(Disk::serve(directory.as_path().into(), trees, Some(open), mark))
+}
+
+/// sled's own threads can hold its file for a moment after the last user is gone. The directory's lock
+/// keeps other processes out.
+#[expect(clippy::disallowed_methods, reason = "it runs on a thread that may block")]
+fn open_database(home: &Path) -> sled::Result<sled::Db> {
+    const ATTEMPTS: u32 = 50;
+    for _ in 1..ATTEMPTS {
+        match config(home).open() {
+            Err(sled::Error::Io(error)) if error.to_string().contains("could not acquire lock") => {
+                std::thread::sleep(RELEASE / ATTEMPTS);
+            }
+            opened => return opened,
+        }
+    }
+    config(home).open()
 }
 
 /// Locks `directory` for this process, until the file is closed.
