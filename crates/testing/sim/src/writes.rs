@@ -29,10 +29,14 @@ pub(crate) const ACCOUNT: &str = "/account";
 const X_PASS: HeaderName = HeaderName::from_static("x-pass");
 /// How long an edge is cut off under a write: long enough for its connections to break.
 const CUT: Duration = Duration::from_secs(2);
+/// Writes come in bursts, between which the connections to the origin close. Others would go direct.
+const BURST: Duration = Duration::from_millis(1_700);
+const BURST_PAUSE: Duration = Duration::from_millis(1_150);
 
 /// Changes pages through all edges until the time `until`.
 pub(crate) async fn work(stage: Arc<Stage>, mut rng: Dice, until: Duration) {
     let pause_ms = 4 * stage.setting.scenario.pace.viewers_ms;
+    let mut burst_end = stage.setting.now() + BURST;
     while stage.setting.now() < until {
         let edges = stage.ready(stage.setting.scenario.edges());
         let node = (!edges.is_empty()).then(|| *rng.pick(&edges));
@@ -50,6 +54,10 @@ pub(crate) async fn work(stage: Arc<Stage>, mut rng: Dice, until: Duration) {
         }
         let pause = rng.millis(10..=pause_ms);
         stage.setting.clock.sleep(pause).await;
+        if stage.setting.now() >= burst_end {
+            stage.setting.clock.sleep(BURST_PAUSE).await;
+            burst_end = stage.setting.now() + BURST;
+        }
     }
 }
 

@@ -9,11 +9,17 @@ use crate::scenario::{COLLAPSE_TIMEOUT, Scenario};
 pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
     let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
     let limited = (scenario.profile == crate::Profile::Limits).then(crate::limits::distribution);
+    let has_writes = scenario.profile == crate::Profile::Writes;
     let sites = scenario.site.distributions().into_iter().map(move |(name, aliases)| {
         let is_covered = limit.is_some() && name.as_str() == COVERED;
         let mut site = distribution(name, aliases);
         site.origins[0].requests_max = limit;
         site.origins[0].response_timeout_seconds = TIMEOUT_SECONDS;
+        if has_writes {
+            // A write is only relayed if it would need a new connection with TLS.
+            site.origins[0].protocol_policy = model::origin::OriginProtocolPolicy::HttpsOnly;
+            site.origins[0].keepalive_timeout_seconds = 1;
+        }
         let mut site = if is_covered { covered(site) } else { site };
         let timeout_ms = COLLAPSE_TIMEOUT.as_millis() as u32;
         site.default_cache_behavior.cache_policy.collapse_timeout_ms = timeout_ms;
