@@ -24,7 +24,7 @@ OTHER_PORTS = "--http 127.0.0.1:8081 --https 127.0.0.1:8444 --listen 7401 --admi
 # The first system call of each step that `shoal service install` is killed at, and its path.
 MOMENTS = {
     "staging": ("^link", f"{OLD_DATA}/instance"),
-    "marker": ("^rename", f"{OLD_DATA}/moved.new"),
+    "marker": ("^rename", f"{OLD_DATA}/.moved.new"),
     "rename": ("^rename", "/var/lib/shoal.moving"),
     "clearing": ("^unlink", f"{OLD_DATA}/node.toml"),
     "owners": ("chown", f"{DATA}/instance"),
