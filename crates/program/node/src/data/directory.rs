@@ -47,7 +47,9 @@ const ENTRIES: [&str; 27] = [
 
 /// Whether Shoal has made the entry `name` of a data directory, or a draft of one.
 pub fn is_own(name: &str) -> bool {
-    ENTRIES.contains(&name.trim_end_matches(".new").trim_end_matches(".partial"))
+    let stem = name.trim_end_matches(".new").trim_end_matches(".partial");
+    let hidden_draft = name.strip_prefix('.').and_then(|it| it.strip_suffix(".new"));
+    ENTRIES.contains(&stem) || hidden_draft.is_some_and(|stem| ENTRIES.contains(&stem))
 }
 
 /// Whether Shoal has made `file`, which is given relative to a data directory. Only in the directories
