@@ -93,7 +93,8 @@ fn body(mut content: Content, mut bytes: Range<u64>, threads: Arc<Pool>) -> io::
         reservation.clone().try_lock_owned().map_err(io::Error::other)?,
     )?;
     let next = move |(mut content, mut bytes): (Content, Range<u64>)| {
-        let (reservation, threads) = (reservation.clone(), threads.clone());
+        let reservation = reservation.clone();
+        let threads = threads.clone();
         async move {
             if bytes.is_empty() {
                 return Ok(None);

@@ -68,7 +68,8 @@ impl Server {
         let closed = self.closed.clone();
         // An error closes the connection, so that caches serve what they have.
         let service = service_fn(move |request: Request<Incoming>| {
-            let (server, threads) = (self.clone(), self.threads.clone());
+            let server = self.clone();
+            let threads = self.threads.clone();
             let is_allowed = is_allowed();
             let respond = move || match is_allowed {
                 true => server.respond(&request.into_parts().0),

@@ -402,7 +402,8 @@ fn response_ends_only_if_its_bytes_are_overwritten() {
 #[tokio::test]
 async fn a_folder_that_hangs_takes_only_its_own_threads() {
     let (_home, origin) = site();
-    let (calls, disk) = (Arc::new(AtomicUsize::new(0)), Arc::new(parking_lot::RwLock::new(())));
+    let calls = Arc::new(AtomicUsize::new(0));
+    let disk = Arc::new(parking_lot::RwLock::new(()));
     let (counted, hanging) = (calls.clone(), disk.clone());
     let hung = origin.clone().with_clock(Arc::new(move || {
         counted.fetch_add(1, SeqCst);

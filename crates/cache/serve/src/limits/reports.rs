@@ -70,7 +70,8 @@ pub(super) fn refuse(world: &World, due: Due, refused: &[Refused]) {
 }
 
 fn send_counted(world: &Arc<World>) {
-    let (counted, mesh) = (mem::take(&mut *world.limiter.counted.lock()), world.members.mesh());
+    let counted = mem::take(&mut *world.limiter.counted.lock());
+    let mesh = world.members.mesh();
     if edges(&mesh).nth(1).is_none() {
         return;
     }
@@ -100,7 +101,8 @@ fn send_counted(world: &Arc<World>) {
 }
 
 fn send_refused(world: &Arc<World>) {
-    let (refused, mesh) = (mem::take(&mut *world.limiter.refused.lock()), world.members.mesh());
+    let refused = mem::take(&mut *world.limiter.refused.lock());
+    let mesh = world.members.mesh();
     // An edge that this node takes for dead may still serve the client.
     for Member { name, .. } in edges(&mesh) {
         let arrival = world.host.now().plus(delay(world, name));
@@ -123,7 +125,8 @@ fn send(world: &Arc<World>, to: &NodeName, message: LimitMessage) {
     let (own, to) = (world.clone(), to.clone());
     let measure = async move {
         if sent.await.is_some() {
-            let (mesh, mut delays) = (own.members.mesh(), own.limiter.delays.lock());
+            let mesh = own.members.mesh();
+            let mut delays = own.limiter.delays.lock();
             if delays.insert(to, own.host.now().since(began) / 2).is_none() {
                 delays.retain(|name, _| mesh.view.seat_of(name).is_some());
             }
