@@ -10,12 +10,13 @@ use tokio::time::Instant;
 use wire::gossip::LogFault;
 
 /// From when on a pending sync is reported.
-const SLOW: Duration = Duration::from_secs(4);
+const SLOW: Duration = Duration::from_millis(2_500);
 /// For how long it is still reported after it has returned. Disks that are all slow then report that
 /// at the same time, whenever each began its sync.
 const SLOW_MEMORY: Duration = Duration::from_secs(10);
-/// From when on the log may be given up. By then, gossip has told whose syncs are slow too.
-const HUNG: Duration = Duration::from_secs(7);
+/// From when on the log may be given up. By then, gossip has told whose syncs are slow too, and an
+/// election still ends before the default leases do.
+const HUNG: Duration = Duration::from_secs(5);
 
 /// Whether `error` is for lack of space.
 pub fn is_full(error: &io::Error) -> bool {
