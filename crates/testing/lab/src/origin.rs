@@ -303,6 +303,7 @@ pub struct Gate(Arc<Mutex<Latch>>);
 #[derive(Debug, Default)]
 struct Latch {
     is_open: bool,
+    admitted: u32,
     waiting: Vec<Waker>,
 }
 
@@ -314,11 +315,19 @@ impl Gate {
         latch.waiting.drain(..).for_each(Waker::wake);
     }
 
+    /// Lets one caller pass while the gate stays closed.
+    pub fn admit_one(&self) {
+        let mut latch = self.0.lock();
+        latch.admitted += 1;
+        latch.waiting.drain(..).for_each(Waker::wake);
+    }
+
     /// Waits until the gate is open.
     pub async fn passed(&self) {
         poll_fn(|context| {
             let mut latch = self.0.lock();
-            if latch.is_open {
+            if latch.is_open || latch.admitted > 0 {
+                latch.admitted = latch.admitted.saturating_sub(1);
                 return Poll::Ready(());
             }
             latch.waiting.push(context.waker().clone());

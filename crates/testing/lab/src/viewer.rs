@@ -155,9 +155,12 @@ impl Ask {
 async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) {
     noted.lock().is_patched = matches!(response.headers, Headers::Patched(_));
     noted.lock().head = Some((response.status, response.headers.into_map()));
-    if let Some(gate) = reads {
-        gate.passed().await;
-    }
+    let may_read = async || {
+        if let Some(gate) = &reads {
+            gate.passed().await;
+        }
+    };
+    may_read().await;
     let mut delivery = response.delivery;
     let mut stream = response.body.into_stream();
     let mut end = Ok(());
@@ -166,6 +169,7 @@ async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) 
             Ok(Chunk::Data(data)) => {
                 delivery.sent(data.len() as u64);
                 noted.lock().chunks.push(data);
+                may_read().await;
             }
             Ok(Chunk::Trailers(trailers)) => noted.lock().trailers = Some(trailers),
             Err(error) => {

@@ -47,3 +47,23 @@ fn two_versions_are_not_mixed_when_a_body_has_to_be_found_again() {
     lab.run();
     assert!(readers.iter().all(Viewer::is_broken));
 }
+
+#[test]
+fn a_body_that_is_evicted_again_and_again_goes_on_uncached() {
+    let lab = lab(NAMED);
+    let gate = Gate::default();
+    let reader = lab.ask("n1", Ask::get("/a").reading_after(&gate));
+    for fetches in 2..=5 {
+        drop(lab.evict("n1", "/a"));
+        while lab.origin.count() < fetches {
+            assert_eq!(reader.end(), None, "it has ended before fetch {fetches}");
+            gate.admit_one();
+            lab.run();
+        }
+    }
+    gate.open();
+    lab.run();
+    assert_eq!(reader.end(), Some(Ok(())));
+    assert_eq!(reader.bytes_so_far(), CHUNKS * CHUNK as u64);
+    assert_eq!(lab.origin.count(), 5);
+}
