@@ -84,7 +84,7 @@ cases are for situations that are rare with random faults:
   distance   RTTs of up to 400 ms, loss, slow disks, and a follower that stalls (only l1)
   hand-overs two such nodes stop and crash, and lose their unsynced writes (only l1)
   replacements an operator retires, stops, deletes and adds machines, while one is off (only l1)
-  hangs      the log and the cache disk of one node hang, or all logs are slow together (only l1)
+  hangs      one node's log, cache disk and folder hang, or all logs are slow together (only l1)
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)
   writes     viewers change pages with POST, and read them again through the same edge
   management tokens are revoked while they are in use, and conditional writes race each other

@@ -31,6 +31,7 @@ mod orders;
 mod keys;
 mod stale_if_error;
 mod deploys;
+mod folder;
 mod sites;
 mod writes;
 mod management;

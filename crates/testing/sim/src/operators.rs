@@ -130,8 +130,9 @@ pub(crate) fn founding(scenario: &Scenario) -> Vec<Bytes> {
     let news = (scenario.profile == Profile::StaleIfError)
         .then(|| crate::stale_if_error::put(model::WhenFenced::StaleIfError));
     let app = (scenario.profile == Profile::Deploys).then(crate::deploys::founding);
+    let files = (scenario.profile == Profile::Hangs).then(crate::folder::founding);
     let commands = commands.chain(sites.map(Command::put));
-    let commands = commands.chain(ordering).chain(keys).chain(news).chain(app);
+    let commands = commands.chain(ordering).chain(keys).chain(news).chain(app).chain(files);
     let commands = commands.chain(place_shields(scenario));
     let envelopes = (1..)
         .zip(commands)

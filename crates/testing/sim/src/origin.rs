@@ -241,6 +241,8 @@ impl ports::Origins for Road {
                 Ok(crate::deploys::answer(&request.target, origin.setting.now()))
             }
             .boxed();
+        } else if request.host.host.as_str() == crate::folder::HOST {
+            return crate::folder::answer(origin.setting.clone()).map(Ok).boxed();
         } else if request.method == Method::POST || request.target == writes::ACCOUNT {
             return writes::answer(origin.setting.clone(), origin, node, request).map(Ok).boxed();
         }

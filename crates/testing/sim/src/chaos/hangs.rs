@@ -1,4 +1,5 @@
-//! The disks of one voter hang, mostly those of the leader. Or the logs of all are slow together.
+//! The disks of one voter hang, mostly those of the leader, and with them a folder. Or the logs of all
+//! are slow together.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,6 +40,7 @@ async fn hang(stage: &Arc<Stage>, node: usize, leader: usize, rng: &mut Dice) {
     let clock = &stage.setting.clock;
     let at = clock.now();
     stage.hang(node, HANG);
+    crate::folder::hang(stage, HANG);
     write(stage, leader);
     clock.sleep(NOTICED).await;
     let others = Vec::from_iter((0..stage.setting.scenario.members.len()).filter(|it| *it != node));

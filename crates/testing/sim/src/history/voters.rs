@@ -24,6 +24,7 @@ pub(crate) struct Voters {
     pub(crate) strangers: usize,
     pub(crate) hangs: Vec<Hang>,
     pub(crate) slow_logs: Vec<SlowLogs>,
+    pub(crate) folder_hangs_until: Duration,
 }
 
 /// The disks of one node hang from the time `at`. The rest is from when the mesh had time to notice.
