@@ -6,6 +6,7 @@
 mod calm;
 pub(crate) mod catalogue;
 mod commands;
+mod folders;
 mod judge;
 mod led;
 mod run;

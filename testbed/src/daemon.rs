@@ -60,6 +60,8 @@ pub(crate) struct Daemon {
     operator: Operator,
     processes: tokio::sync::Mutex<Processes>,
     active: Mutex<BTreeMap<u64, Active>>,
+    /// What keeps each of these folders hanging.
+    hung_folders: parking_lot::Mutex<BTreeMap<NodeName, std::fs::File>>,
     next_id: AtomicU64,
     done: Notify,
 }

@@ -17,7 +17,7 @@ use rustix::fs::{major, minor};
 use serde::{Deserialize, Serialize};
 
 use crate::scene::{Backend, Scene};
-use crate::tool;
+use crate::{folder, tool};
 
 /// The size of a disk.
 const BYTES: u64 = 128 * 1024 * 1024;
@@ -86,6 +86,9 @@ async fn make_image(home: &Path) -> anyhow::Result<()> {
 /// Unmounts and removes a disk.
 pub(crate) async fn release(home: &Path) {
     thaw(home);
+    // One mount may hang, and the other lies below it.
+    folder::unmount(home).await;
+    folder::unmount(home).await;
     for mounted in [place(home), home.join("image")] {
         tool::attempt("umount", &["--lazy", &mounted.display().to_string()]).await;
     }

@@ -77,6 +77,7 @@ impl Engine {
         let command = inside.into_iter().chain([program]).chain(order.arguments.iter().cloned());
         let environment = order.environment.iter().map(|(name, value)| format!("{name}={value}"));
         let mut binds = vec![format!("{state}:{state}"), SLEEP.to_owned()];
+        binds.push(format!("{0}:{0}:rslave", crate::folder::path(&home).display()));
         if let Some(library) = crate::processes::clock_library() {
             binds.push(format!("{library}:{library}:ro"));
         }

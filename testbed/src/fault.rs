@@ -61,7 +61,7 @@ pub(crate) enum Fault {
     DamageLog { delete: bool },
     /// Fills the disk.
     DiskFull,
-    /// Freezes the file system of the disk.
+    /// Freezes the file system of the disk, and lets the folder hang.
     Hangs,
     /// Slows down the disk.
     SlowDisk {

@@ -12,6 +12,7 @@ mod dialer;
 mod disk;
 mod engine;
 mod fault;
+mod folder;
 mod link_change;
 mod launch;
 mod load;

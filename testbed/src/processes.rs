@@ -19,7 +19,7 @@ use crate::engine::{Engine, Order};
 use crate::plug::Plug;
 use crate::scene::{Backend, Place, Scene};
 use crate::topology::{Mesh, Setup};
-use crate::tutorial;
+use crate::{folder, tutorial};
 
 /// The paths of libfaketime on Debian, which changes the rate of clocks.
 const CLOCK_LIBRARIES: [&str; 2] = [
@@ -105,9 +105,10 @@ impl Processes {
         for (name, member) in &self.members {
             let home = self.scene.home(name);
             disk::make(&home).await?;
+            folder::make(&home).await?;
             match self.scene.setup {
                 Setup::Certificates => {
-                    std::fs::write(home.join("node.toml"), member.place.settings())?
+                    std::fs::write(home.join("node.toml"), member.place.settings(&home))?
                 }
                 Setup::Tutorial => tutorial::link_data_directory(&home)?,
             }

@@ -16,6 +16,7 @@ use model::NodeName;
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 
+use crate::folder;
 use crate::topology::{Setup, Topology};
 
 /// The port of a node's relay, on its own loopback address.
@@ -123,13 +124,17 @@ impl Place {
     }
 
     /// The settings that have no flags.
-    pub(crate) fn settings(&self) -> String {
+    pub(crate) fn settings(&self, home: &Path) -> String {
         // The hosts are on this machine, whatever their addresses.
-        let admin = "[admin]\nallow_http = true\n";
+        let common = format!(
+            "[admin]\nallow_http = true\n[local_origins]\n{} = {:?}\n",
+            folder::site(&self.name),
+            folder::path(home)
+        );
         match self.is_edge() {
-            true => admin.to_owned(),
+            true => common,
             false => format!(
-                "{admin}[dns]\nlisten = \"{}\"\nzone = \"{ZONE}\"\nnameservers = [\"ns.{ZONE}\"]\n\
+                "{common}[dns]\nlisten = \"{}\"\nzone = \"{ZONE}\"\nnameservers = [\"ns.{ZONE}\"]\n\
                  ttl_seconds = 2\n",
                 self.dns()
             ),

@@ -12,16 +12,16 @@ use rand::{RngExt, SeedableRng};
 use serde::{Deserialize, Serialize};
 use terminal::output;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::calm;
 use super::catalogue::{self, Page};
 use super::commands::{self, Acknowledged};
 use super::judge::{Judge, Offence, Violation, Window};
 use super::led::{self, Dead};
 use super::schedule::{Schedule, Step, left_out};
 use super::verdict::{self, Growth};
+use super::{calm, folders};
 use crate::control::{Ask, Control, Usage};
 use crate::fault::{self, Fault};
 use crate::operator::Operator;
@@ -152,6 +152,8 @@ pub(crate) async fn run(
         commands_end: CancellationToken::new(),
         viewers_end: CancellationToken::new(),
     });
+    folders::publish(&stage).await?;
+    folders::are_served(&stage).await;
     let mut viewers = JoinSet::new();
     for (number, edge) in scene.edges().flat_map(|edge| [edge; VIEWERS]).enumerate() {
         let dice = StdRng::seed_from_u64(schedule.seed ^ (number as u64 + 1) << 32);
@@ -172,6 +174,7 @@ pub(crate) async fn run(
     stage.viewers_end.cancel();
     while viewers.join_next().await.is_some() {}
     verdict::commands_survive(&stage).await;
+    folders::are_served(&stage).await;
     verdict::canary_is_silent(&stage).await;
     let growth = verdict::nothing_leaks(&stage, &control, &before).await?;
     verdict::nobody_panicked(&stage);
@@ -255,12 +258,14 @@ async fn strike(stage: &Stage, began: Instant, step: Step) -> anyhow::Result<()>
     };
     let (word, lasts, deadly) =
         (step.fault.word(), step.fault.lasts(), led::is_deadly(&step.fault));
+    let hung = if matches!(step.fault, Fault::Hangs) { step.whom.as_slice() } else { &[] };
     let id = control.inject(step.fault, words, None).await?;
     if lasts {
         stage.begins(word);
         let dead = step.whom.iter().filter(|_| deadly).cloned();
         stage.dead().extend(dead.map(|name| (name, Instant::now())));
-        sleep(Duration::from_millis(step.last_ms)).await;
+        let last = Duration::from_millis(step.last_ms);
+        drop(tokio::join!(sleep(last), timeout(last, folders::crowd(stage, hung))));
         stage.dead().retain(|name, _| !step.whom.contains(name));
         stage.ends(word);
         control.heal(Some(id)).await?;

@@ -139,7 +139,7 @@ fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 5] {
     let damage = (voters(scene).len() < 3).then_some("fewer than three nodes can vote");
     [
         ("disk-full", full),
-        ("hangs", full.or_else(disk::lacks_loop)),
+        ("hangs", full.or_else(disk::lacks_loop).or_else(crate::folder::lacks_fuse)),
         ("slow-disk", disk::lacks_pace()),
         ("clock", clock),
         ("damage-log", damage),

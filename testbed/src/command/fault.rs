@@ -49,7 +49,7 @@ enum Kind {
     DamageLog,
     /// Fill the disks.
     DiskFull,
-    /// Freeze the disks, so that no write returns.
+    /// Freeze the disks, so that no write returns, and let the served folders hang.
     Hangs,
     /// Slow the disks down: --delay for each read and write, or --rate in bytes per second.
     SlowDisk,

@@ -83,6 +83,7 @@ pub(super) async fn lay(orders: &Orders<'_>, say: &dyn Fn(&str)) -> anyhow::Resu
         connectors: tokio::sync::Mutex::new(Connectors::new(&scene, orders.program)),
         processes: tokio::sync::Mutex::new(processes),
         active: Mutex::default(),
+        hung_folders: parking_lot::Mutex::default(),
         next_id: AtomicU64::new(1),
         done: Notify::new(),
         scene,

@@ -11,9 +11,8 @@ use model::NodeName;
 
 use super::{Daemon, Emulator};
 use crate::control::Active;
-use crate::disk;
 use crate::fault::Fault;
-use crate::processes;
+use crate::{disk, folder, processes};
 
 impl Daemon {
     /// Injects a fault. One that lasts ends by itself after `last`, if given.
@@ -163,7 +162,14 @@ impl Daemon {
                 disk::damage_log(&self.scene.home(name), *delete)
             }
             Fault::DiskFull => disk::fill(&self.scene.home(name)),
-            Fault::Hangs => disk::freeze(&self.scene.home(name)).await,
+            Fault::Hangs => {
+                disk::freeze(&self.scene.home(name)).await?;
+                if !self.hung_folders.lock().contains_key(name) {
+                    let fuse = folder::hang(&self.scene.home(name)).await?;
+                    self.hung_folders.lock().insert(name.clone(), fuse);
+                }
+                Ok(())
+            }
             Fault::SlowDisk { pace } => {
                 if let Some(why) = disk::lacks_pace() {
                     bail!("disks cannot be slowed down here: {why}");
@@ -227,6 +233,9 @@ impl Daemon {
             }
             Fault::Hangs if !self.is_held("hangs", name) => {
                 disk::thaw(&self.scene.home(name));
+                if self.hung_folders.lock().remove(name).is_some() {
+                    folder::unmount(&self.scene.home(name)).await;
+                }
                 Ok(())
             }
             Fault::SlowDisk { .. } if !self.is_held("slow-disk", name) => {
