@@ -46,7 +46,7 @@ pub fn states_lifetime(response: &HeaderMap, policy: &CachePolicy) -> bool {
 
 /// The heuristic lifetime (RFC 9111 §4.2.2): zero without `Last-Modified`, or when it is later than
 /// `Date`.
-pub(crate) fn heuristic_lifetime(response: &HeaderMap) -> Duration {
+pub fn heuristic_lifetime(response: &HeaderMap) -> Duration {
     let dates = field::date(response, &DATE).zip(field::date(response, &LAST_MODIFIED));
     let since = dates.and_then(|(date, modified)| date.duration_since(modified).ok());
     since.unwrap_or_default() / HEURISTIC_SHARE

@@ -249,10 +249,11 @@ impl CacheRequest {
     /// The distribution's rules for how long a response with this status and these fields may be
     /// cached.
     pub fn rules(&self, status: StatusCode, response: &HeaderMap) -> Rules<'_> {
+        let origin_rules = self.resolved.origin_rules();
         Rules {
             policy: &self.behavior().cache_policy,
             error_min_ttl: policy::error_min_ttl(&self.resolved.distribution, status),
-            default_ttl: self.resolved.origin_rules().default_ttl(status, response),
+            default_ttl: origin_rules.default_ttl(status, response, caching::heuristic_lifetime),
             is_admitted: self.headers.metadata.is_admitted,
             serves_stale: self.behavior().serve_stale_on_error,
         }

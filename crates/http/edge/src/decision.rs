@@ -170,7 +170,7 @@ impl Lookup {
     ) -> Box<Lookup> {
         let (mut sent, viewer) = repeated::ignore_cookies(request);
         headers::ignore_cache_control(request, &mut sent);
-        headers::ignore_own_origin(request, &mut sent);
+        headers::ignore_origin(request, &mut sent);
         let headers = mem::take(&mut request.headers);
         let is_polled = matches!(request.kind, Kind::Viewer | Kind::Own);
         let request = request.cache_request(headers, account.began);

@@ -57,17 +57,21 @@ pub(crate) fn ignore_cookies(request: &mut ViewerRequest) -> Vec<(HeaderName, He
     policy::ignore_cookies(&resolved.distribution, resolved.behavior(), headers)
 }
 
-/// Moves the site's own `Origin` from the request for a versioned file to `sent`, so that one copy
-/// serves every way of loading it.
-pub(crate) fn ignore_own_origin(
+/// Moves `Origin` to `sent` if one copy is to serve every page: where the edge answers CORS for the
+/// origin, and if it is the site's own in the request for a versioned file.
+pub(crate) fn ignore_origin(
     request: &mut ViewerRequest,
     sent: &mut Vec<(HeaderName, HeaderValue)>,
 ) {
     let ViewerRequest { resolved, headers, scheme, .. } = request;
     let files = &resolved.distribution.versioned_files;
-    if files.is_on()
-        && versioned::has_own_origin(headers, *scheme, &resolved.requested_url.host)
-        && versioned::may_be_versioned(files, &resolved.stored_url.path)
+    let behavior = resolved.behavior();
+    let is_own = || {
+        versioned::has_own_origin(headers, *scheme, &resolved.requested_url.host)
+            && versioned::may_be_versioned(files, &resolved.stored_url.path)
+    };
+    if behavior.ignore_origin_header && behavior.response_headers_policy.cors.is_some()
+        || files.is_on() && is_own()
     {
         sent.extend(headers.remove(ORIGIN).map(|line| (ORIGIN, line)));
     }

@@ -94,7 +94,7 @@ impl FolderRequest<'_> {
     /// The site's TTLs are for the caches that a purge reaches. Browsers keep only versioned files.
     fn cache_control(&self, status: StatusCode, headers: &HeaderMap) -> Option<String> {
         let rules = Rules { all: &self.site.origin_responses, path: self.path };
-        let of_rule = rules.default_ttl(status, headers);
+        let of_rule = rules.default_ttl(status, headers, |_| Duration::ZERO);
         let is_file = status == StatusCode::OK;
         let is_hashed =
             is_file && is_versioned(&self.site.versioned_files, self.path, headers, HASHED_TTL);

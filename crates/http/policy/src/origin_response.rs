@@ -71,12 +71,20 @@ impl<'a> Rules<'a> {
         }
     }
 
-    /// The lifetime of a response that states none.
-    pub fn default_ttl(self, status: StatusCode, headers: &HeaderMap) -> Option<Duration> {
+    /// The lifetime of a response that states none. `heuristic` estimates one from its headers.
+    pub fn default_ttl(
+        self,
+        status: StatusCode,
+        headers: &HeaderMap,
+        heuristic: fn(&HeaderMap) -> Duration,
+    ) -> Option<Duration> {
         let is_content = matches!(status.as_u16(), 200 | 301 | 308);
         let rules = self.for_path().filter(|rule| is_content || !rule.status_codes.is_empty());
         let mut rules = rules.filter(|rule| holds(rule, status, headers));
-        rules.find_map(|rule| rule.default_ttl_seconds).map(|it| Duration::from_secs(it.into()))
+        let rule = rules.find(|rule| rule.default_ttl_seconds.is_some())?;
+        let seconds = |it: u32| Duration::from_secs(it.into());
+        let estimate = rule.heuristic_max_ttl_seconds.map(|it| heuristic(headers).min(seconds(it)));
+        rule.default_ttl_seconds.map(seconds).max(estimate)
     }
 
     /// The longest time for which a copy of a response is served.

@@ -15,7 +15,12 @@ pub(crate) fn check(at: &str, site: &Distribution, given: &CacheBehavior, warnin
         ("esi_continue_on_error", !given.esi && given.esi_continue_on_error),
     ];
     warnings.add_each(at, &keys, "has no effect without esi = true");
-    let keys = [("prefetch_segments", given.prefetch_segments && given.cache_policy.is_disabled())];
+    let keys = [
+        ("prefetch_segments", given.prefetch_segments),
+        ("serve_stale_after_seconds", given.serve_stale_after_seconds.is_some()),
+        ("ignore_origin_header", given.ignore_origin_header),
+    ];
+    let keys = keys.map(|(key, is_set)| (key, is_set && given.cache_policy.is_disabled()));
     warnings.add_each(at, &keys, "has no effect, since this behavior caches nothing: remove it");
     if given.field_level_encryption.is_some() && site.methods_of(given) != Methods::All {
         let message = "has no effect, since forms are sent with POST, which gets 405 here: list \

@@ -54,12 +54,14 @@ fn affected_keys(
         cached_methods: _,
         compress: _,
         serve_stale_on_error: _,
+        serve_stale_after_seconds: _,
         real_time_log_config: _,
         fallback_page: _,
         esi: _,
         esi_content_types: _,
         esi_continue_on_error: _,
         prefetch_segments: _,
+        ignore_origin_header: _,
         salt: _,
     } = viewers;
     let lost = "does not apply after this rewrite: give the new path's behavior the same";

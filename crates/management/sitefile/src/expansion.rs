@@ -22,6 +22,13 @@ const BEHAVIORS: &str = "cache_behaviors";
 const TTL: &str = "cache_policy.default_ttl_seconds";
 /// What each behavior of a `[[site]]` has unless it says otherwise.
 const SITE_BEHAVIOR: &str = "compress = true\nserve_stale_on_error = true";
+/// Keys that defaults and presets set, and that the last release cannot store.
+const NEW_DEFAULTS: [&str; 4] = [
+    "serve_stale_on_error",
+    "serve_stale_after_seconds",
+    "ignore_origin_header",
+    "heuristic_max_ttl_seconds",
+];
 const HTTPS_BEHAVIOR: &str = "viewer_protocol_policy = 'redirect-to-https'";
 
 /// What the file has said about a site, beyond what the result shows.
@@ -33,7 +40,7 @@ pub struct Expansion {
     /// For each behavior in the file, the guards that it names, if only to lift them.
     named_guards: Vec<Vec<Guard>>,
     pub(crate) origins: Vec<WrittenOrigin>,
-    /// Whether it writes `serve_stale_on_error = true`, which the last release cannot store.
+    /// Whether it writes one of the [`NEW_DEFAULTS`].
     pub(crate) names_new_default: bool,
 }
 
@@ -75,11 +82,13 @@ impl Expansion {
             return Ok(expansion);
         }
         let default = layers::table_mut(site, DEFAULT).cloned().unwrap_or_default();
-        let serves_stale = |it: &DeTable<'_>| {
-            it.get("serve_stale_on_error").is_some_and(|it| it.get_ref().as_bool() == Some(true))
+        let names_new = |it: &DeTable<'_>| {
+            let mut values = NEW_DEFAULTS.into_iter().filter_map(|key| it.get(key));
+            values.any(|it| it.get_ref().as_bool() != Some(false))
         };
-        expansion.names_new_default =
-            serves_stale(&default) || tables(site, BEHAVIORS).any(|(_, it)| serves_stale(it));
+        expansion.names_new_default = names_new(&default)
+            || tables(site, BEHAVIORS).any(|(_, it)| names_new(it))
+            || tables(site, "origin_responses").any(|(_, it)| names_new(it));
         let layers = Layers { base, default, has_preset, definitions };
         let special = Vec::from_iter(tables(&mut preset, BEHAVIORS).map(|(_, it)| mem::take(it)));
         preset.remove(BEHAVIORS);

@@ -12,17 +12,22 @@ use crate::layers::{self, get, over, retain, table_mut};
 const ALWAYS: [&str; 3] =
     ["trusted_key_groups", "viewer_protocol_policy", "response_headers_policy"];
 /// What one inherits that asks an origin.
-const WITH_ORIGIN: [&str; 6] = [
+const WITH_ORIGIN: [&str; 8] = [
     "allowed_methods",
     "functions",
     "field_level_encryption",
     "bypass",
     "compress",
     "serve_stale_on_error",
+    "serve_stale_after_seconds",
+    "ignore_origin_header",
 ];
 /// What one inherits that has the default behavior's origin.
 const WITH_SAME_ORIGIN: [&str; 5] =
     ["cache_policy", "origin_request_policy", "esi", "esi_content_types", "esi_continue_on_error"];
+/// What one does not inherit that caches nothing.
+const WITH_CACHE: [&str; 4] =
+    ["cache_policy", "prefetch_segments", "serve_stale_after_seconds", "ignore_origin_header"];
 const POLICIES: [&str; 3] = ["cache_policy", "origin_request_policy", "response_headers_policy"];
 /// These would cut or contradict a behavior's own TTL.
 const TTL_BOUNDS: [&str; 3] = ["min_ttl_seconds", "max_ttl_seconds", "heuristic_max_ttl_seconds"];
@@ -192,7 +197,7 @@ fn fit<'i>(under: &mut DeTable<'i>, own: &DeTable<'i>) {
     let [min, max] = ["cache_policy.min_ttl_seconds", "cache_policy.max_ttl_seconds"];
     let policy = get(own, "cache_policy").and_then(|it| it.get_ref().as_str());
     if integer(own, max) == Some(0) || policy == Some("CachingDisabled") {
-        return retain(under, |key, _| !["cache_policy", "prefetch_segments"].contains(&key));
+        return retain(under, |key, _| !WITH_CACHE.contains(&key));
     }
     let Some(ttl) = integer(under, "cache_policy.default_ttl_seconds") else { return };
     let bound = match (integer(own, min), integer(own, max)) {

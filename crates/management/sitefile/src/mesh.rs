@@ -54,15 +54,11 @@ impl Mesh {
         }
     }
 
-    /// Removes the defaults of a `[[site]]` from `site` that not all nodes can store.
+    /// Removes the defaults from `site` that not all nodes can store.
     pub fn postpone_new_defaults(&self, site: &mut Distribution, stored: Option<&Distribution>) {
         let has_begun = stored.is_some_and(|it| it.behaviors().any(|it| it.1.serve_stale_on_error));
         if self.has_last_release && !has_begun {
-            for behavior in
-                site.cache_behaviors.iter_mut().chain([&mut site.default_cache_behavior])
-            {
-                behavior.serve_stale_on_error = false;
-            }
+            protocol::remove_new_defaults(site);
         }
     }
 
@@ -104,11 +100,11 @@ impl Expansion {
                 })?;
             }
         }
+        // A value that the file has written is refused instead.
+        if !self.names_new_default {
+            mesh.postpone_new_defaults(site, stored);
+        }
         if self.form.is_site {
-            // A value that the file has written is refused instead.
-            if !self.names_new_default {
-                mesh.postpone_new_defaults(site, stored);
-            }
             // A file can say HTTP/2 only by its name.
             if site.http_version == Some(Default::default())
                 && stored.is_some_and(|it| it.http_version.is_none())

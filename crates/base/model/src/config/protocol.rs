@@ -1,6 +1,7 @@
 //! The protocols of this release and of the last one, and what only this one knows.
 
 use crate::resource::Document;
+use crate::{CacheBehavior, Distribution, OriginResponseRule};
 
 /// The newest protocol of the last release, and so the oldest that this one speaks.
 pub const OLDEST: u16 = 7;
@@ -23,16 +24,33 @@ pub fn release_of(protocol: u16) -> String {
 pub fn new_key(document: &Document) -> Option<&'static str> {
     const _: bool = has::<8>(NEWEST);
     let site = document.as_distribution();
-    let shares = site.is_some_and(|it| it.behaviors().any(|it| it.1.cache_policy.share_if_public))
+    let in_behavior = |is_set: fn(&CacheBehavior) -> bool| {
+        site.is_some_and(|site| site.behaviors().any(|(_, it)| is_set(it)))
+    };
+    let in_response_rule = |is_set: fn(&OriginResponseRule) -> bool| {
+        site.is_some_and(|site| site.origin_responses.iter().any(is_set))
+    };
+    let shares = in_behavior(|it| it.cache_policy.share_if_public)
         || matches!(document, Document::CachePolicy(named) if named.policy().share_if_public);
-    let has_target = site.is_some_and(|it| it.origin_responses.iter().any(|it| it.redirect_target));
-    let serves_stale = site.is_some_and(|it| it.behaviors().any(|it| it.1.serve_stale_on_error));
     let keys = [
         (shares, "share_if_public"),
-        (has_target, "redirect_target"),
-        (serves_stale, "serve_stale_on_error"),
+        (in_response_rule(|it| it.redirect_target), "redirect_target"),
+        (in_behavior(|it| it.serve_stale_on_error), "serve_stale_on_error"),
+        (in_behavior(|it| it.serve_stale_after_seconds.is_some()), "serve_stale_after_seconds"),
+        (in_behavior(|it| it.ignore_origin_header), "ignore_origin_header"),
+        (in_response_rule(|it| it.heuristic_max_ttl_seconds.is_some()), "heuristic_max_ttl_seconds"),
     ];
     keys.into_iter().find_map(|(is_set, key)| is_set.then_some(key))
+}
+
+/// Removes those of the keys from `site` that defaults and presets set.
+pub fn remove_new_defaults(site: &mut Distribution) {
+    for behavior in site.cache_behaviors.iter_mut().chain([&mut site.default_cache_behavior]) {
+        behavior.serve_stale_on_error = false;
+        behavior.serve_stale_after_seconds = None;
+        behavior.ignore_origin_header = false;
+    }
+    site.origin_responses.iter_mut().for_each(|rule| rule.heuristic_max_ttl_seconds = None);
 }
 
 #[cfg(test)]

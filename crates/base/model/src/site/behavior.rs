@@ -57,6 +57,12 @@ pub struct CacheBehavior {
     /// origin or the cache policy says how long. In a `[[site]]`, the default is `true`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub serve_stale_on_error: bool,
+    /// The origin counts as failing for a request once its fetch has had no response for so long, if
+    /// a stale copy may then be served. The fetch goes on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::bounds::OriginTimeout::read_optional")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<crate::bounds::OriginTimeout>))]
+    pub serve_stale_after_seconds: Option<u32>,
     /// How long responses are cached, and which parts of a request are in the cache key.
     #[serde(default, deserialize_with = "managed::table_or_name")]
     #[serde(serialize_with = "named::serialize")]
@@ -109,6 +115,10 @@ pub struct CacheBehavior {
     /// prefetched one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub prefetch_segments: bool,
+    /// With `cors` in the response headers policy: whether the origin gets no `Origin` header with
+    /// requests for cacheable content, so that the pages of all hosts share one copy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignore_origin_header: bool,
     /// The rollout that gave it copies of its own. It is in their keys, and not in the document.
     #[serde(skip)]
     pub salt: RolloutId,
@@ -125,6 +135,7 @@ impl CacheBehavior {
             viewer_protocol_policy: ViewerProtocolPolicy::default(),
             compress: false,
             serve_stale_on_error: false,
+            serve_stale_after_seconds: None,
             cache_policy: CachePolicy::default(),
             origin_request_policy: OriginRequestPolicy::default(),
             response_headers_policy: ResponseHeadersPolicy::default(),
@@ -139,6 +150,7 @@ impl CacheBehavior {
             esi_content_types: Vec::new(),
             esi_continue_on_error: false,
             prefetch_segments: false,
+            ignore_origin_header: false,
             salt: RolloutId::default(),
         }
     }

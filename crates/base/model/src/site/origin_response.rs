@@ -42,6 +42,9 @@ pub struct OriginResponseRule {
     /// still hold. Without `status_codes`, only 200, 301 and 308 get it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub default_ttl_seconds: Option<u32>,
+    /// Raises `default_ttl_seconds` to a tenth of the time since `Last-Modified`, up to this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heuristic_max_ttl_seconds: Option<u32>,
     /// The longest time for which a copy is served, fresh or stale. It makes nothing cacheable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_ttl_seconds: Option<u32>,

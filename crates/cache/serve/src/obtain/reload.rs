@@ -140,7 +140,7 @@ impl Context<'_> {
     }
 
     /// Waits for the head of the fill of `reader`, or else serves the fresh copy.
-    pub(super) async fn copy_if_late(&mut self, reader: &Reader) -> Option<Step> {
+    pub(super) async fn fresh_copy_if_late(&mut self, reader: &Reader) -> Option<Step> {
         let Context { world, request, attempt, .. } = &*self;
         // A peer with a copy of its own serves that, and is to get the new response.
         if request.accept_stale != AcceptStale::AlsoOnError {

@@ -6,6 +6,7 @@
 
 use std::mem;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::Either;
@@ -40,7 +41,7 @@ impl Context<'_> {
         let resources =
             Resources { share, skips_search, is_polled, memory: None, log: self.fill_log() };
         let reader = collapse::start(self.world, request, lead, &self.found, None, resources);
-        if self.attempt.is_reload
+        if self.may_stop_waiting()
             && let Some(step) = Box::pin(self.copy_if_late(&reader)).await
         {
             return step;
@@ -59,7 +60,7 @@ impl Context<'_> {
     }
 
     pub(super) async fn join(&mut self, reader: Reader, may_read: bool) -> Step {
-        if self.attempt.is_reload
+        if self.may_stop_waiting()
             && let Some(step) = Box::pin(self.copy_if_late(&reader)).await
         {
             return step;
@@ -111,6 +112,33 @@ impl Context<'_> {
             Arc::make_mut(&mut fill_head).sharing = Sharing::Nobody(reason);
         }
         self.admit(reader, fill_head, None).await
+    }
+
+    /// Whether it may get the stored copy before the fill has ended.
+    #[inline]
+    fn may_stop_waiting(&self) -> bool {
+        self.attempt.is_reload || self.request.behavior().serve_stale_after_seconds.is_some()
+    }
+
+    /// Serves the stored copy if the head of the fill of `reader` is late, and that is allowed.
+    async fn copy_if_late(&mut self, reader: &Reader) -> Option<Step> {
+        let seconds = self.request.behavior().serve_stale_after_seconds;
+        if let Some(seconds) = seconds.filter(|_| self.found.copy().is_some()) {
+            // From the start of the fill, so that only the first request waits for an origin that hangs.
+            let waited = self.world.host.now().since(reader.fill().began_at);
+            let timeout = Duration::from_secs(seconds.into()).saturating_sub(waited);
+            if let Either::Left(_) = within(&*self.world.host, timeout, reader.head().boxed()).await {
+                return None;
+            }
+            if let Some(step) = self.stale_after(Failure::TimedOut) {
+                self.account.detail = Some("stale-timeout");
+                return Some(step);
+            }
+        }
+        match self.attempt.is_reload {
+            true => self.fresh_copy_if_late(reader).await,
+            false => None,
+        }
     }
 
     /// Waits for the head of another request's fill, if the request may not wait long.

@@ -34,6 +34,7 @@ mod signed_origins;
 mod applications;
 mod esi;
 mod prefetch;
+mod video;
 mod rehearsals;
 mod rules;
 mod rule_origins;

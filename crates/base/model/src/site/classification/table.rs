@@ -97,6 +97,7 @@ classify! {
     viewer_protocol_policy:  Shared,                   Staged, Shown,                  Allowed;
     compress:                Shared,                   Staged, Blind(Responses),       Allowed;
     serve_stale_on_error:    Shared,                   Staged, Blind(Responses),       Allowed;
+    serve_stale_after_seconds: Shared,                 Staged, Blind(Responses),       Allowed;
     cache_policy:            SaltedIf(cache_values),   Staged, Shown,                  Allowed;
     origin_request_policy:   SaltedIf(request_values), Staged, Blind(Origins),         Allowed;
     response_headers_policy: Shared,                   Staged, Blind(Responses),       Allowed;
@@ -111,6 +112,7 @@ classify! {
     esi_content_types:       Keyed,                    Staged, Blind(Responses),       Allowed;
     esi_continue_on_error:   Shared,                   Staged, Blind(Responses),       Allowed;
     prefetch_segments:       Shared,                   Staged, Blind(Origins),         Allowed;
+    ignore_origin_header:    Keyed,                    Staged, Shown,                  Allowed;
 }
 
 classify! {

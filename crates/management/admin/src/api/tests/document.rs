@@ -130,7 +130,10 @@ fn elaborate() -> Value {
     written["nextjs_images"] = json!(false);
     written["dns"] = json!("main");
     written["index_file"] = json!("index.html");
-    written["origin_responses"] = json!([{ "max_ttl_seconds": 1, "redirect_target": true }]);
+    written["origin_responses"] = json!([
+        { "max_ttl_seconds": 1, "redirect_target": true },
+        { "default_ttl_seconds": 1, "heuristic_max_ttl_seconds": 30 },
+    ]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");
     written["purging"] = json!({
         "allow_from": ["192.0.2.1"], "tag_headers": [{ "name": "xkey", "ignore_case": true }],
@@ -145,6 +148,8 @@ fn elaborate() -> Value {
         ("fallback_page", json!("/index.html")),
         ("prefetch_segments", json!(true)),
         ("serve_stale_on_error", json!(true)),
+        ("serve_stale_after_seconds", json!(2)),
+        ("ignore_origin_header", json!(true)),
     ] {
         written["default_cache_behavior"][key] = value;
     }

@@ -384,9 +384,7 @@ fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
     let is_earlier = !known.default_cache_behavior.serve_stale_on_error;
     if is_earlier {
         ours.default_cache_behavior.compress = known.default_cache_behavior.compress;
-        for behavior in ours.cache_behaviors.iter_mut().chain([&mut ours.default_cache_behavior]) {
-            behavior.serve_stale_on_error = false;
-        }
+        model::protocol::remove_new_defaults(&mut ours);
     }
     if let (Some(ours), Some(known)) = (ours.origins.first_mut(), known.origins.first()) {
         if EARLIER_RESPONSE_TIMEOUTS_SECONDS.contains(&known.response_timeout_seconds) {

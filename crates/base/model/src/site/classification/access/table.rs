@@ -86,6 +86,7 @@ classify! {
     viewer_protocol_policy:  HTTPS,          NONE;
     compress:                NO,             NONE;
     serve_stale_on_error:    NO,             NONE;
+    serve_stale_after_seconds: NO,           NONE;
     cache_policy:            NO,             IGNORED_QUERY;
     origin_request_policy:   SHORT_BODY,     NONE;
     response_headers_policy: NO,             NONE;
@@ -100,6 +101,7 @@ classify! {
     esi_content_types:       NO,             NONE;
     esi_continue_on_error:   NO,             NONE;
     prefetch_segments:       NO,             NONE;
+    ignore_origin_header:    NO,             NONE;
 }
 
 classify! {

@@ -108,6 +108,7 @@ rows! {
     viewer_protocol_policy:  Keep;
     compress:                Keep;
     serve_stale_on_error:    SoftIf(is_lower);
+    serve_stale_after_seconds: Keep;
     cache_policy:            Nested(CachePolicy::impact);
     origin_request_policy:   Nested(OriginRequestPolicy::impact);
     response_headers_policy: Keep;
@@ -123,6 +124,7 @@ rows! {
     esi_content_types:       Keep;
     esi_continue_on_error:   Keep;
     prefetch_segments:       Keep;
+    ignore_origin_header:    Keep;
     salt:                    Paired;
 }
 
@@ -225,6 +227,7 @@ rows! {
     remove_headers:      Hard;
     content_encoding:    Hard;
     default_ttl_seconds: SoftIf(may_be_shorter);
+    heuristic_max_ttl_seconds: SoftIf(is_lower);
     max_ttl_seconds:     SoftIf(is_lower_limit);
     browser_ttl_seconds: Keep;
     // No purge of the new tag would cover them.

@@ -78,6 +78,12 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
         let problem = "would be claimed for every page: add path_pattern or content_types";
         return misfit(format!("{at}.content_encoding"), problem);
     }
+    if given.heuristic_max_ttl_seconds.is_some()
+        && given.default_ttl_seconds.is_none_or(|it| Some(it) >= given.heuristic_max_ttl_seconds)
+    {
+        let problem = "has no effect without a lower default_ttl_seconds in this rule".to_owned();
+        return Err(Misfit { key: format!("{at}.heuristic_max_ttl_seconds"), problem });
+    }
     let ttls = [given.default_ttl_seconds, given.max_ttl_seconds, given.browser_ttl_seconds];
     let has_ttl = ttls.iter().any(Option::is_some);
     if has_ttl && given.sets_cookie.is_some() {
