@@ -11,8 +11,9 @@ use ports::resolved::Resolved;
 use serve::{Consistency, Request, Response, World};
 use wire::exchange::internal::remove_internal;
 
+use crate::access::signed;
 use crate::refusal::{Refusal, RuleAnswer};
-use crate::request::{Io, Kind, SentUrl, ViewerRequest};
+use crate::request::{Io, Kind, SentUrl, SignatureSource, ViewerRequest};
 use crate::{Edge, acme};
 
 /// A request that has been read.
@@ -45,6 +46,11 @@ pub(crate) fn describe(
         Some((alias, _)) => alias.clone(),
         None => Host::parse(&request.host).map_err(|_| Refusal::Host)?,
     };
+    let found = exact.or_else(|| state.alias_for(&host));
+    let signature = match found.is_some_and(|(_, site)| site.signature_in_path) {
+        true => signed::take_from_path(&mut request, account)?,
+        false => SignatureSource::QueryOrCookies,
+    };
     let is_about_us = request.method == Method::OPTIONS && request.target == "*";
     let target = if is_about_us { "/" } else { &request.target };
     let path = Path::parse(target).map_err(|_| Refusal::Target)?;
@@ -62,9 +68,9 @@ pub(crate) fn describe(
     }
     let expectation = caching::meet_expectation(headers);
     if edge.rehearsals.has_any() {
-        account.observation = edge.rehearsals.observe(world, &host, &request);
+        account.observation = edge.rehearsals.observe(world, &host, &request, &signature);
     }
-    let resolved = resolve(exact.or_else(|| state.alias_for(&host)), &host, path, account)?;
+    let resolved = resolve(found, &host, path, account)?;
     if state.first_site_bypasses_guards()
         && state.alias_for(&host).is_some_and(|(alias, _)| alias.as_str() == "*")
     {
@@ -85,7 +91,7 @@ pub(crate) fn describe(
         channel: request.channel,
         viewer: Some(request.viewer),
         hides_forwarding: removed.iter().any(policy::purge::is_forwarding_header),
-        sent: SentUrl { host: request.host, target: request.target },
+        sent: SentUrl { host: request.host, target: request.target, signature },
         head_size,
         expectation,
         resolved,

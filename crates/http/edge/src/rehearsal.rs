@@ -146,6 +146,7 @@ fn note(
     else {
         return;
     };
+    let path = policy::access::without_signature(site, path);
     let mut differences =
         if weight > 0 { compare::differences(current, candidate) } else { vec![] };
     if !compare::changes_site(current, candidate) {

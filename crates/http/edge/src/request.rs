@@ -115,8 +115,18 @@ pub(crate) struct ViewerRequest {
 pub(crate) struct SentUrl {
     /// The `Host` header or authority, with its port.
     pub(crate) host: String,
-    /// Path and query.
+    /// Path and query, without a signature in the path.
     pub(crate) target: String,
+    pub(crate) signature: SignatureSource,
+}
+
+/// Where a request has its signature.
+#[derive(Clone, Default)]
+pub(crate) enum SignatureSource {
+    #[default]
+    QueryOrCookies,
+    /// The first segment of its path had these parameters.
+    Path(Arc<str>),
 }
 
 /// What the rules that a request has met leave to the later steps.

@@ -36,6 +36,7 @@ fn list(steps: &mut impl Steps) {
     steps.pure("image-type", actions::image_type);
     steps.pure("request-id", actions::request_id);
     steps.pure("rule", actions::rules);
+    steps.pure("signed-path", actions::signed_path);
     steps.pure("image", actions::image);
     steps.pure("unfinished", actions::unfinished);
     steps.pure("cloudfront", actions::cloudfront);

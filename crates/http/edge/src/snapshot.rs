@@ -11,7 +11,7 @@ use crate::Edge;
 use crate::functions::FunctionInput;
 use crate::pool::PoolCookie;
 use crate::refusal::Refusal;
-use crate::request::ViewerRequest;
+use crate::request::{SignatureSource, ViewerRequest};
 use crate::subrequest::Parent;
 
 /// A request after its rules.
@@ -23,6 +23,7 @@ pub(crate) struct Snapshot {
     pub(crate) scheme: Scheme,
     pub(crate) port: Option<u16>,
     pub(crate) asked: Asked,
+    pub(crate) signature: SignatureSource,
     pub(crate) is_websocket: bool,
     /// Since HTTP/2, any success opens the WebSocket that a viewer asks for (RFC 8441 §4).
     pub(crate) success_opens_websocket: bool,
@@ -67,6 +68,7 @@ impl Snapshot {
             scheme: request.scheme,
             port: request.port,
             asked: Asked::of(&request.method, &request.headers),
+            signature: request.sent.signature.clone(),
             is_websocket: request.websocket.is_some(),
             success_opens_websocket: request.websocket.is_some()
                 && request.version > Version::HTTP_11,

@@ -1,6 +1,7 @@
 //! Who may have content: viewers in certain countries, and those with a URL or cookies that
 //! somebody trusted has signed. Names, formats and error codes are CloudFront's.
 
+mod in_path;
 mod signature;
 mod statement;
 mod resource;
@@ -9,6 +10,9 @@ use model::{CacheBehavior, Country, Distribution, Path, RestrictionType};
 
 use crate::behavior::{other_behaviors, place};
 
+pub use in_path::{
+    in_path, location_with_signature, referer_without_signature, target_of, without_signature,
+};
 pub(crate) use signature::is_signed_cookie;
 pub use signature::{Claim, Shown, SignatureHash, encode, hide_cookies, unsigned};
 pub use statement::written;

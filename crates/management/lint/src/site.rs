@@ -25,6 +25,10 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     ignored(site, warnings);
     origin_responses(site, warnings);
     redirect_targets(site, warnings);
+    if site.signature_in_path && !site.has_restricted_behavior() {
+        let message = "has no effect, since no behavior has trusted_key_groups: add those";
+        warnings.add("signature_in_path", message);
+    }
     for (index, custom) in site.custom_error_responses.iter().enumerate() {
         let is_own =
             ![0, ERROR_CACHING_MIN_TTL_SECONDS].contains(&custom.error_caching_min_ttl_seconds);

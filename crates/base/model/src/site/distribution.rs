@@ -110,6 +110,10 @@ pub struct Distribution {
     /// purges.
     #[serde(default)]
     pub merge_slashes: bool,
+    /// Whether a signature with a custom policy may be the first segment of the path, so that
+    /// relative URLs inherit it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub signature_in_path: bool,
     /// Cookies that count as not sent: they are in no cache key, do not prevent caching, and the
     /// origin does not get them with requests for cacheable content. A policy that lists one of
     /// them by name keeps it. By default these are the usual ones of analytics and advertising,
@@ -283,6 +287,7 @@ impl Distribution {
             keep_versioned_files_seconds: None,
             images: Images::default(),
             nextjs_images: None,
+            signature_in_path: false,
             dns: None,
             viewer_certificate: None,
             client_roots: None,

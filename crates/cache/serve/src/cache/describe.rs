@@ -22,6 +22,7 @@ pub fn stored_as(world: &World, host: &Host, path: Path) -> Urls {
     let (host, path) = match state.alias_for(host) {
         None => (host.clone(), path),
         Some((_, distribution)) => {
+            let path = policy::access::without_signature(distribution, path);
             let path = policy::asked(distribution, path);
             let asked =
                 Attributes { distribution: distribution.name.clone(), host: host.clone(), path };

@@ -6,15 +6,16 @@
 
 use std::time::UNIX_EPOCH;
 
-use model::{CacheBehavior, CacheKey, SiteKey, Viewer, WhenFenced};
+use http::header::REFERER;
+use model::{CacheBehavior, CacheKey, SiteKey, Viewer, WhenFenced, percent};
 use policy::NoAccess;
 use policy::access::{self, Shown};
 use ports::Account;
-use serve::Consistency;
+use serve::{Consistency, Request};
 
 use crate::Edge;
 use crate::refusal::Refusal;
-use crate::request::ViewerRequest;
+use crate::request::{SentUrl, SignatureSource, ViewerRequest};
 
 /// Checks the signature of `request`, if it needs one, and removes it.
 pub(crate) fn check(
@@ -36,6 +37,25 @@ pub(crate) fn check(
     verdict
 }
 
+/// Removes the signature that the path of `request` may begin with, and that of its `Referer`.
+pub(crate) fn take_from_path(
+    request: &mut Request,
+    account: &mut Account,
+) -> Result<SignatureSource, Refusal> {
+    if let Some(referer) = account.referer.as_ref().and_then(access::referer_without_signature) {
+        request.headers.insert(REFERER, referer.clone());
+        account.referer = Some(referer);
+    }
+    let Some((segment, rest)) = access::in_path(&request.target) else {
+        return Ok(SignatureSource::QueryOrCookies);
+    };
+    // A second one would reach logs and the origin.
+    let parameters = percent::decode_text(segment).filter(|_| access::in_path(rest).is_none());
+    let parameters = parameters.ok_or(Refusal::Target)?.into();
+    request.target = access::target_of(rest);
+    Ok(SignatureSource::Path(parameters))
+}
+
 /// Whether `request` has the signature that it needs, if any.
 pub(crate) fn is_admitted(edge: &Edge, request: &ViewerRequest, viewer: Viewer) -> bool {
     let guards = request.resolved.guards();
@@ -53,8 +73,11 @@ fn admit(
     if request.resolved.distribution.purging.when_fenced == WhenFenced::Refuse && !is_leased {
         return Err(Refusal::Fenced);
     }
-    let shown =
-        Shown::read(request.scheme, &request.sent.host, &request.sent.target, &request.headers);
+    let SentUrl { host, target, signature } = &request.sent;
+    let shown = match signature {
+        SignatureSource::QueryOrCookies => Shown::read(request.scheme, host, target, &request.headers),
+        SignatureSource::Path(parameters) => Shown::in_path(request.scheme, host, target, parameters),
+    };
     let shown = shown.map_err(Refusal::NoAccess)?;
     let trusted =
         |guard: &&CacheBehavior| known.state.trusted_key(&guard.trusted_key_groups, &shown.key);

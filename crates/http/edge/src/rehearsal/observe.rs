@@ -14,6 +14,7 @@ use serve::viewer::Representation;
 use serve::{Request, Response, World};
 
 use super::Rehearsals;
+use crate::request::SignatureSource;
 
 impl Rehearsals {
     /// The copy of `request` for `host`, if it concerns a rehearsal.
@@ -22,6 +23,7 @@ impl Rehearsals {
         world: &World,
         host: &Host,
         request: &Request,
+        signature: &SignatureSource,
     ) -> Option<Box<Observation>> {
         let weights = self.weights(host, world.host.now(), world.host.dice() as u64);
         let copy = |weights| Observation {
@@ -29,7 +31,10 @@ impl Rehearsals {
             method: request.method.clone(),
             scheme: request.scheme,
             host: request.host.clone(),
-            target: request.target.clone(),
+            target: match signature {
+                SignatureSource::Path(parameters) => format!("/{parameters}{}", request.target),
+                _ => request.target.clone(),
+            },
             headers: HeaderMap::clone(&request.headers),
             viewer: request.viewer,
             body_bytes: request.body.bytes(),

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use http::HeaderValue;
 use http::header::{LOCATION, VARY};
+use model::Authority;
 use model::fields::{Common, REQUEST_ID, stored};
 use model::rule::REDIRECT_STATUSES;
+use policy::access::location_with_signature;
 use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
 use ports::Account;
@@ -16,6 +18,7 @@ use serve::{Headers, Response, World};
 use super::{Exchange, error_page};
 use crate::decision::Handler;
 use crate::refusal::Refusal;
+use crate::request::SignatureSource;
 use crate::snapshot::Snapshot;
 use crate::{Edge, access_log, cloudfront, esi, rehearsal, rollout};
 
@@ -157,6 +160,25 @@ pub(super) fn request_id(cx: &mut Exchange, response: &mut Response) {
 pub(super) fn rules(cx: &mut Exchange, response: &mut Response) {
     if let Some(rules) = cx.progress.rules.take() {
         rules.finish(&cx.edge.world, response);
+    }
+}
+
+/// Gives a redirect within the site the signature that the request had in its path.
+pub(super) fn signed_path(cx: &mut Exchange, response: &mut Response) {
+    if response.status.is_redirection()
+        && let Some(request) = &cx.progress.snapshot
+        && let SignatureSource::Path(signature) = &request.signature
+        && let Some(location) = response.headers.unpacked().get_mut(LOCATION)
+    {
+        let is_own = |Authority { host, port }: &Authority| {
+            let ports = [None, Some(80), Some(443), request.port, Some(cx.edge.world.https_port)];
+            ports.contains(port)
+                && (*host == request.resolved.requested_url.host
+                    || request.resolved.distribution.aliases.contains(host))
+        };
+        if let Some(signed) = location_with_signature(location, signature, is_own) {
+            *location = signed;
+        }
     }
 }
 

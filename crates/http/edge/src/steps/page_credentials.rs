@@ -42,7 +42,7 @@ async fn opens(edge: &Arc<Edge>, original: &Parent, page: &mut ViewerRequest) ->
     // The query may have a signed policy that covers the page too.
     let query = original.url.target.split_once('?').map_or("", |(_, query)| query);
     let target = format!("{}?{query}", page.resolved.requested_url.path.without_query());
-    page.sent = SentUrl { host: original.url.host.clone(), target };
+    page.sent = SentUrl { target, ..original.url.clone() };
     let own = mem::replace(&mut page.headers, original.headers.clone());
     let is_signed = signed::is_admitted(edge, page, viewer);
     page.handshake.clone_from(&original.handshake);

@@ -19,6 +19,7 @@ use super::access::restricted;
 use super::folders::reply;
 use super::guards::cookies;
 use super::servers::Server;
+use super::signed_paths::link;
 
 const FILES: [&str; 4] =
     ["/staff/plan.html", "/staff/index.html", "/staff/plan.png", "/staff/404.html"];
@@ -140,7 +141,7 @@ fn check(origin: &Arc<Origin>, refusal: &Keyed<Refusal>, urls: &Keyed<OtherUrls>
     }
     for (url, _) in working {
         // What the holder gets is in every cache then.
-        if let Some(request) = holder(&lab, credential, get(url)) {
+        if let Some(request) = holder(&lab, credential, url) {
             let got = body(&lab, request);
             assert!(got.contains(&old), "the holder gets {got:?} for {url}: {case}");
         }
@@ -160,7 +161,7 @@ fn check(origin: &Arc<Origin>, refusal: &Keyed<Refusal>, urls: &Keyed<OtherUrls>
     origin.change();
     lab.purge_as_operator(file);
     for (url, _) in working.iter().filter(|(_, is_purged)| *is_purged) {
-        let Some(request) = holder(&lab, credential, get(url)) else { return };
+        let Some(request) = holder(&lab, credential, url) else { return };
         let got = body(&lab, request);
         assert!(got.contains(&origin.content()), "{url} is {got:?} after the purge: {case}");
     }
@@ -208,8 +209,9 @@ fn stranger(credential: Credential, url: &str) -> Ask {
     }
 }
 
-fn holder(lab: &Lab, credential: Credential, request: Ask) -> Option<Ask> {
+fn holder(lab: &Lab, credential: Credential, url: &str) -> Option<Ask> {
     static CLIENTS: AtomicUsize = AtomicUsize::new(0);
+    let request = get(url);
     Some(match credential {
         Credential::Nothing => return None,
         Credential::Address => request.from(HOLDER),
@@ -219,7 +221,10 @@ fn holder(lab: &Lab, credential: Credential, request: Ask) -> Option<Ask> {
         Credential::Password => request.with("authorization:Basic YW5uOmdvb2Q="),
         Credential::Token => request.with(&format!("authorization:Bearer {TOKEN}")),
         Credential::Certificate => request.with_certificate(),
-        Credential::Signature => request.with(&cookies("*")),
+        Credential::Signature => match policy::access::in_path(url) {
+            Some((_, rest)) => get(&link("*", rest)),
+            None => request.with(&cookies("*")),
+        },
         Credential::Pass => request.with(&pass(lab)),
         Credential::Quota => request.with(&format!("x-client:{}", CLIENTS.fetch_add(1, Relaxed))),
         Credential::ReadOnly => request,

@@ -74,11 +74,28 @@ impl<'a> Shown<'a> {
         };
         let (parameters, rest) = split(query);
         let given = if parameters == NOTHING { from_cookies(headers) } else { parameters };
+        Shown::of(Url { scheme: scheme.as_str(), host, path, query: rest }, given)
+    }
+
+    /// The same for a request whose path began with these `parameters`. Nothing else counts then.
+    pub fn in_path(
+        scheme: Scheme,
+        host: &'a str,
+        target: &'a str,
+        parameters: &'a str,
+    ) -> Result<Shown<'a>, NoAccess> {
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let url = Url { scheme: scheme.as_str(), host, path, query: split(query).1 };
+        let shown = Shown::of(url, split(parameters).0)?;
+        // A canned policy covers one URL, so a player would fail only at the first segment.
+        if shown.policy.is_some() { Ok(shown) } else { Err(NoAccess::MalformedPolicy) }
+    }
+
+    fn of(url: Url<'a>, given: Given<'a>) -> Result<Shown<'a>, NoAccess> {
         let read = |value: Option<&'a str>| {
             value.filter(|value| !value.is_empty()).and_then(model::percent::decode_text)
         };
         let [expires, policy, signature, key, hash] = given.map(read);
-        let url = Url { scheme: scheme.as_str(), host, path, query: rest };
         let key = key.ok_or(NoAccess::MissingKey)?;
         Ok(Shown { url, key, signature, hash, policy, expires })
     }
@@ -148,6 +165,11 @@ impl<'a> Shown<'a> {
 /// The place of the parameter `name`, if it belongs to a signature.
 fn place(name: &[u8]) -> Option<usize> {
     PARAMETERS.iter().position(|ours| ours.as_bytes() == name)
+}
+
+/// Whether the parameter `name` belongs to a signature.
+pub(super) fn is_parameter(name: &str) -> bool {
+    place(name.as_bytes()).is_some()
 }
 
 /// The parameters of a signature in `query`, and the rest of it, if there is any.

@@ -6,15 +6,19 @@
 use std::collections::BTreeSet;
 
 use model::rule::{Conditions, Target};
-use model::{Distribution, Path, Scope, Tag};
+use model::{Distribution, Glob, Path, Scope, Tag};
 
 use super::target;
-use crate::image;
+use crate::{access, image};
 use crate::readings::INDEX_FILE;
 
-/// `scope` as it enters the log: the bare path of an image covers every query.
-pub fn widened(distribution: Option<&Distribution>, scope: Scope) -> Scope {
+/// `scope` as it enters the log: the bare path of an image covers every query, and a signed link all
+/// links to its file.
+pub fn widened(distribution: Option<&Distribution>, mut scope: Scope) -> Scope {
     let settings = distribution.and_then(|site| site.images.settings());
+    if let Some(site) = distribution {
+        unsign(site, &mut scope);
+    }
     match scope {
         Scope::Url { host, path }
             if path.query().is_none() && settings.is_some_and(|it| image::is_image(it, &path)) =>
@@ -29,6 +33,9 @@ pub fn widened(distribution: Option<&Distribution>, scope: Scope) -> Scope {
 /// to, whatever their other conditions, the directory of an index file, and the rounded size of an
 /// image. Each is [`widened`].
 pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<Scope> {
+    let mut scope = scope.clone();
+    distribution.into_iter().for_each(|site| unsign(site, &mut scope));
+    let scope = &scope;
     let mut all = scope.implied();
     let rules = distribution.iter().flat_map(|distribution| distribution.rules.iter());
     let rewrites = rules.filter_map(|rule| Some((&rule.when, rule.rewrite.as_ref()?)));
@@ -47,6 +54,22 @@ pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<S
     implied.extend(all.into_iter().map(|it| widened(distribution, it)));
     implied.remove(&widened(distribution, scope.clone()));
     implied
+}
+
+fn unsign(site: &Distribution, scope: &mut Scope) {
+    match scope {
+        Scope::Url { path, .. } | Scope::Path { path, .. } | Scope::Prefix { directory: path, .. } => {
+            *path = access::without_signature(site, path.clone());
+        }
+        Scope::Glob { pattern, .. } => {
+            let text = pattern.to_string();
+            let rest = access::in_path(&text).filter(|_| site.signature_in_path);
+            if let Some(unsigned) = rest.and_then(|(_, rest)| Glob::parse(rest).ok()) {
+                *pattern = unsigned;
+            }
+        }
+        Scope::Tag(_) | Scope::Host(_) | Scope::All | Scope::Pages => {}
+    }
 }
 
 /// The scope of the original, with all its sizes, if `scope` is the URL of one size.

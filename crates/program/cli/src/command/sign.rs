@@ -16,6 +16,7 @@ use crate::client::Globals;
 const EXAMPLES: &str = "\
 Examples:
   shoal sign https://shop.example/film.mp4 --key signer --private-key k.pem --expires 2h
+  shoal sign https://shop.example/film/main.m3u8 --in-path --key signer --private-key k.pem --expires 6h
   curl -b \"$(shoal sign 'https://shop.example/film/*' --cookies \\
     --key signer --private-key k.pem --expires 1d)\" https://shop.example/film/1.ts";
 
@@ -48,6 +49,10 @@ pub(crate) struct Arguments {
     /// Print cookies instead, as `curl -b` takes them. The URL may contain `*` then.
     #[arg(long)]
     cookies: bool,
+    /// Put the signature before the path, where the relative URLs of a playlist inherit it. It is
+    /// for the URL's directory, unless --resource is given. The site needs `signature_in_path`.
+    #[arg(long, conflicts_with = "cookies")]
+    in_path: bool,
 }
 
 /// Runs the command.
@@ -78,9 +83,14 @@ pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
             cookies.collect::<Vec<_>>().join("; ")
         }
         false => {
-            let separator = if url.contains('?') { "&" } else { "?" };
-            let pairs = parameters.map(|(name, value)| format!("{name}={value}"));
-            format!("{url}{separator}{}{fragment}", pairs.collect::<Vec<_>>().join("&"))
+            let pairs = Vec::from_iter(parameters.map(|(name, value)| format!("{name}={value}")));
+            let pairs = pairs.join("&");
+            let (server, target) = server_and_target(url);
+            match (arguments.in_path, url.contains('?')) {
+                (true, _) => format!("{server}/{pairs}{target}{fragment}"),
+                (false, true) => format!("{url}&{pairs}{fragment}"),
+                (false, false) => format!("{url}?{pairs}{fragment}"),
+            }
         }
     };
     let what = if *cookies { "cookies" } else { "url" };
@@ -89,14 +99,35 @@ pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
 
 /// The policy to sign, and whether it must be sent along.
 fn policy(arguments: &Arguments, url: &str, expires: u64) -> anyhow::Result<(Vec<u8>, bool)> {
-    let Arguments { starts_in, ip, resource, cookies, .. } = arguments;
-    let resource = &requested(resource.as_deref().unwrap_or(url))?;
+    let Arguments { starts_in, ip, resource, cookies, in_path, .. } = arguments;
+    let resource = &match resource {
+        Some(pattern) => requested(pattern)?,
+        None if *in_path => directory(url)?,
+        None => url.to_owned(),
+    };
     if url.contains('*') && !cookies {
         bail!("{url}: a URL with * is for --cookies; for one URL, give the pattern as --resource");
     }
     let starts = starts_in.map(|time| (Machine.since_1970() + time).as_secs());
     let is_custom = starts.is_some() || ip.is_some() || resource != url || url.contains('*');
-    Ok((written(resource, expires, starts, ip.as_deref()), is_custom))
+    Ok((written(resource, expires, starts, ip.as_deref()), is_custom || *in_path))
+}
+
+/// The pattern for everything in and below the directory of `url`.
+fn directory(url: &str) -> anyhow::Result<String> {
+    let (server, target) = server_and_target(url);
+    let path = target.split('?').next().unwrap_or_default();
+    let (directory, _) = path.rsplit_once('/').unwrap_or_default();
+    ensure!(
+        !directory.is_empty(),
+        "{url}: its directory is the whole site: say with --resource what the link is for"
+    );
+    Ok(format!("{server}{directory}/*"))
+}
+
+fn server_and_target(url: &str) -> (&str, &str) {
+    let (_, _, target) = model::url::split(url);
+    url.split_at(url.len() - target.len())
 }
 
 /// A URL or pattern as browsers request it. With a wildcard before the path, it stays as written.
@@ -121,6 +152,13 @@ fn requested(given: &str) -> anyhow::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_link_is_for_its_directory_but_never_for_the_whole_site() {
+        let pattern = directory("https://v.example:8443/c/1/main.m3u8?a=/b").unwrap();
+        assert_eq!(pattern, "https://v.example:8443/c/1/*");
+        assert!(directory("https://v.example/main.m3u8?a=/b").is_err());
+    }
 
     #[test]
     fn url_is_signed_as_a_browser_requests_it() {

@@ -52,6 +52,7 @@ classify! {
     aliases:                Keyed,                AtOnce, Shown,              OwnHosts(aliases);
     aliases_share_cache:    Keyed,                AtOnce, Shown,              Allowed;
     merge_slashes:          Keyed,                AtOnce, Shown,              Allowed;
+    signature_in_path:      Keyed,                AtOnce, Shown,              Allowed;
     purging:                Keyed,                AtOnce, Blind(Operations),  Allowed;
     viewer_certificate:     Shared,               AtOnce, Blind(Connections), Allowed;
     dns:                    Shared,               AtOnce, Blind(Connections), Denied;

@@ -128,6 +128,7 @@ fn elaborate() -> Value {
     written["images"] = json!(true);
     written["prefer"] = json!("nearest");
     written["nextjs_images"] = json!(false);
+    written["signature_in_path"] = json!(true);
     written["dns"] = json!("main");
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([

@@ -84,6 +84,13 @@ pub(super) const MERGED_SLASHES: &[OtherUrls] = &[OtherUrls {
     urls: &["/$file"],
     guards: Guards::All,
 }];
+/// Where no signature is needed, none is checked.
+pub(super) const SIGNED_PATH: &[OtherUrls] = &[OtherUrls {
+    keys: r#"{ "signature_in_path": true }"#,
+    file: PAGE,
+    urls: &["/Policy=e30_&Signature=AA__&Key-Pair-Id=signer$file"],
+    guards: Guards::All,
+}];
 /// Most servers add the index file themselves.
 pub(super) const ORIGINS_INDEX: &[OtherUrls] =
     &[OtherUrls { keys: "{}", file: INDEX, urls: &["$directory"], guards: Guards::Reading }];

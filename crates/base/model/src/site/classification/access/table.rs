@@ -41,6 +41,7 @@ classify! {
     aliases:                      NO,       ALIASES;
     aliases_share_cache:          NO,       SHARED_ALIASES;
     merge_slashes:                NO,       MERGED_SLASHES;
+    signature_in_path:            NO,       SIGNED_PATH;
     purging:                      NO,       NONE;
     viewer_certificate:           NO,       NONE;
     dns:                          NO,       NONE;

@@ -62,6 +62,7 @@ rows! {
     aliases:                      Keep;
     aliases_share_cache:          Keep;
     merge_slashes:                Keep;
+    signature_in_path:            Keep;
     purging:                      Keep;
     viewer_certificate:           Keep;
     dns:                          Keep;

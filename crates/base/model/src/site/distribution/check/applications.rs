@@ -81,8 +81,8 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
     if given.heuristic_max_ttl_seconds.is_some()
         && given.default_ttl_seconds.is_none_or(|it| Some(it) >= given.heuristic_max_ttl_seconds)
     {
-        let problem = "has no effect without a lower default_ttl_seconds in this rule".to_owned();
-        return Err(Misfit { key: format!("{at}.heuristic_max_ttl_seconds"), problem });
+        let problem = "has no effect without a lower default_ttl_seconds in this rule";
+        return misfit(format!("{at}.heuristic_max_ttl_seconds"), problem);
     }
     let ttls = [given.default_ttl_seconds, given.max_ttl_seconds, given.browser_ttl_seconds];
     let has_ttl = ttls.iter().any(Option::is_some);
