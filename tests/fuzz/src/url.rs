@@ -1,9 +1,10 @@
-//! The PROXY header, and hosts, paths, URLs and the scopes of purges.
+//! The PROXY header, and hosts, paths, URLs, playlists and the scopes of purges.
 
 use std::sync::LazyLock;
 
 use gateway::fuzzing::proxy_header;
 use model::behavior::PathPattern;
+use model::playlist::Playlist;
 use model::url::{escape, has_raw_query, with_raw_query};
 use model::{Authority, CacheBehavior, Distribution, Glob, Host, Path, Scope, Url, percent};
 
@@ -27,6 +28,11 @@ pub fn check(input: &[u8]) {
     check_proxy_header(input);
     assert_eq!(percent::decode(percent::component(input).as_bytes()), input);
     let Ok(text) = str::from_utf8(input) else { return };
+    let playlist = Playlist::parse(&format!("#EXTM3U\n{text}")).expect("it has the first line");
+    assert!(playlist.files.iter().chain(&playlist.keys).all(|it| text.contains(it)));
+    if let Some((signature, rest)) = policy::access::in_path(text) {
+        assert_eq!(format!("/{signature}{rest}"), text);
+    }
     if let Ok(authority) = Authority::parse(text) {
         assert_eq!(Authority::parse(&authority.to_string()).as_ref(), Ok(&authority));
         assert_eq!(Host::parse(authority.host.as_str()), Ok(authority.host));

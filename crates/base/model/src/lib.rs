@@ -24,7 +24,7 @@ pub use config::{
     redirect_list, resource, rollout, token,
 };
 pub use mesh::{mesh_settings, node, position, secret, zone};
-pub use message::{field, fields, image, media_type, redirect, url};
+pub use message::{field, fields, image, media_type, playlist, redirect, url};
 pub use pki::{certificate, certificate_authority, sealed, site_key, ticket_key};
 pub use reports::{dns, evidence, explanation, rehearsal, traffic};
 use site::bounds;

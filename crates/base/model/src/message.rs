@@ -6,3 +6,4 @@ pub mod image;
 pub mod redirect;
 pub mod fields;
 pub mod media_type;
+pub mod playlist;

@@ -103,6 +103,11 @@ impl Delivery {
         self.open.as_mut().map(|(_, account)| &mut **account)
     }
 
+    /// Leaves the request out of all counts and logs.
+    pub fn discard_account(&mut self) {
+        self.open = None;
+    }
+
     /// Where a file has the first of `pieces`, for a sender that can send files.
     pub fn mirrored(&self, pieces: &[Bytes]) -> Option<Mirrored> {
         self.open.as_ref()?.0.world().store.mirrored(pieces)

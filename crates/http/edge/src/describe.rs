@@ -47,10 +47,13 @@ pub(crate) fn describe(
         None => Host::parse(&request.host).map_err(|_| Refusal::Host)?,
     };
     let found = exact.or_else(|| state.alias_for(&host));
-    let signature = match found.is_some_and(|(_, site)| site.signature_in_path) {
+    let mut signature = match found.is_some_and(|(_, site)| site.signature_in_path) {
         true => signed::take_from_path(&mut request, account)?,
         false => SignatureSource::QueryOrCookies,
     };
+    if kind == Kind::Own && request.headers.metadata.is_background {
+        signature = SignatureSource::Waived;
+    }
     let is_about_us = request.method == Method::OPTIONS && request.target == "*";
     let target = if is_about_us { "/" } else { &request.target };
     let path = Path::parse(target).map_err(|_| Refusal::Target)?;
@@ -67,7 +70,7 @@ pub(crate) fn describe(
         headers.insert(MAX_FORWARDS, HeaderValue::from(0));
     }
     let expectation = caching::meet_expectation(headers);
-    if edge.rehearsals.has_any() {
+    if edge.rehearsals.has_any() && !matches!(signature, SignatureSource::Waived) {
         account.observation = edge.rehearsals.observe(world, &host, &request, &signature);
     }
     let resolved = resolve(found, &host, path, account)?;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::header::LOCATION;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
+use http::{HeaderMap, HeaderValue, Method, Version};
 use model::evidence::{self, KeyPart};
 use model::explanation::{Decision, ForwardedRequest, NotCached};
 use model::{Url, Viewer};
@@ -49,10 +49,9 @@ pub fn explain<'a>(
 }
 
 /// Requests `url`, and has all nodes record what they do for it as the trace `id`.
-pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, id: u128) -> BoxFuture<'a, TracedSteps> {
+pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, headers: &'a HeaderMap, id: u128) -> BoxFuture<'a, TracedSteps> {
     Box::pin(async move {
-        let host = url.authority.to_string();
-        let request = warm::request(Method::GET, (scheme(url), &host, &url.target), None);
+        let request = warm::request(Method::GET, url, headers);
         let mut account = open_account(&edge.world, &request);
         account.record = Some(Box::new(Record {
             trace_id: Some(id),
@@ -93,15 +92,11 @@ fn is_location_of(url: &Url, location: &HeaderValue) -> bool {
     *location == url.target || *location == url.to_string()
 }
 
-fn scheme(url: &Url) -> Scheme {
+pub(crate) fn scheme(url: &Url) -> Scheme {
     if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https }
 }
 
 fn viewer_request(request: &ExplainRequest, url: &Url) -> Option<Request> {
-    let mut headers = HeaderMap::new();
-    for (name, value) in &request.headers {
-        headers.append(name.parse::<HeaderName>().ok()?, HeaderValue::from_bytes(value).ok()?);
-    }
     Some(Request {
         version: Version::HTTP_11,
         method: request.method.parse().ok()?,
@@ -110,7 +105,7 @@ fn viewer_request(request: &ExplainRequest, url: &Url) -> Option<Request> {
         handshake: None,
         host: url.authority.to_string(),
         target: url.target.clone(),
-        headers: headers.into(),
+        headers: request.headers.to_map()?.into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at(request.address.unwrap_or(ANYBODY)),

@@ -64,7 +64,7 @@ pub use pass::{Changes, TagPurges, WebSockets};
 pub use rehearsal::{Rehearsals, end_rehearsal, rehearsal_findings, start_rehearsal};
 pub use rollout::RolloutCounts;
 pub use rules::key_errors;
-pub use warm::{Warmed, warm};
+pub use warm::warm;
 
 use access::Signatures;
 use pages::Pages;

@@ -127,6 +127,8 @@ pub(crate) enum SignatureSource {
     QueryOrCookies,
     /// The first segment of its path had these parameters.
     Path(Arc<str>),
+    /// It needs none, since an operator warms the cache with it.
+    Waived,
 }
 
 /// What the rules that a request has met leave to the later steps.

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::{HeaderMap, HeaderName, HeaderValue};
 use model::behavior::PathPattern;
 use model::explanation::{Decision, ForwardedRequest, MatchedRule, NotCached, Step};
 use model::limits::URL_BYTES_MAX;
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
 
-const LIMITS: Limits = Limits {
+pub(crate) const LIMITS: Limits = Limits {
     request_bytes: 16 * URL_BYTES_MAX,
     response_bytes: 1024 * 1024,
     // The site's function may have to be compiled first.
@@ -26,12 +27,34 @@ pub struct ExplainRequest {
     pub method: String,
     /// The URL.
     pub url: String,
-    /// The name and value of each header.
-    pub headers: Vec<(String, Bytes)>,
+    /// Its headers.
+    pub headers: HeaderLines,
     /// The viewer's address.
     pub address: Option<IpAddr>,
 }
 query!("explain.request", ExplainRequest => Option<Explanation>, LIMITS);
+
+/// The name and value of each header of an operator's request.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct HeaderLines(pub Vec<(String, Bytes)>);
+
+impl HeaderLines {
+    /// The lines of `headers`.
+    pub fn of(headers: &HeaderMap) -> HeaderLines {
+        let line = |(name, value): (&HeaderName, &HeaderValue)| {
+            (name.to_string(), Bytes::copy_from_slice(value.as_bytes()))
+        };
+        HeaderLines(headers.iter().map(line).collect())
+    }
+
+    /// `None` if one of them is not valid.
+    pub fn to_map(&self) -> Option<HeaderMap> {
+        let header = |(name, value): &(String, Bytes)| {
+            Some((name.parse::<HeaderName>().ok()?, HeaderValue::from_bytes(value).ok()?))
+        };
+        self.0.iter().map(header).collect()
+    }
+}
 
 /// What a node would do with a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,10 +90,12 @@ pub struct Explanation {
 pub struct TraceSteps {
     /// The URL.
     pub url: String,
+    /// Headers besides a browser's.
+    pub headers: HeaderLines,
     /// The id of the trace.
     pub trace: u128,
 }
-query!("explain.trace", TraceSteps => TracedSteps, LIMITS.with_timeout(Duration::from_secs(80)));
+query!("explain.trace.2", TraceSteps => TracedSteps, LIMITS.with_timeout(Duration::from_secs(80)));
 
 /// What an edge did with a traced request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

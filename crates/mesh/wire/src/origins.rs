@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use model::limits::URL_BYTES_MAX;
+use model::playlist::Playlist;
 use model::rollout::RolloutId;
 use model::{Distribution, DistributionName, NodeName, Origin};
 use serde::{Deserialize, Serialize};
 
+use crate::explain::HeaderLines;
 use crate::query::{Limits, query};
 
 const LIMITS: Limits = Limits {
@@ -157,8 +159,12 @@ pub struct Overload {
 
 /// Has an edge fill its cache, and those above it, with the content of this URL.
 #[derive(Serialize, Deserialize)]
-pub struct Warm(pub String);
-query!("origin.warm", Warm => Warmed, LIMITS.with_timeout(Duration::from_secs(120)));
+pub struct Warm(pub String, pub HeaderLines);
+query!("origin.warm.2", Warm => Warmed, Limits {
+    response_bytes: model::limits::FRAME_BYTES_MAX,
+    timeout: Duration::from_secs(120),
+    ..crate::explain::LIMITS
+});
 
 /// The result of [`Warm`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -173,6 +179,8 @@ pub struct Warmed {
     pub problem: String,
     /// Whether it may succeed in a moment, when the origin gets fewer requests.
     pub try_again: bool,
+    /// What it names, if it is a playlist.
+    pub playlist: Option<Playlist>,
 }
 
 /// One origin. All numbers count since the nodes started.

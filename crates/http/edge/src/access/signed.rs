@@ -75,6 +75,7 @@ fn admit(
     }
     let SentUrl { host, target, signature } = &request.sent;
     let shown = match signature {
+        SignatureSource::Waived => return Ok(()),
         SignatureSource::QueryOrCookies => Shown::read(request.scheme, host, target, &request.headers),
         SignatureSource::Path(parameters) => Shown::in_path(request.scheme, host, target, parameters),
     };

@@ -251,7 +251,7 @@ fn requests_of_the_node_itself_never_purge() {
     lab.origin.on("/purge/a", Reply::new(FRESH, "a"));
     let edge = lab.edge("e1").clone();
     lab.finish(
-        async move { edge::warm(&edge, ports::Scheme::Http, "shop.example", "/purge/a").await },
+        async move { edge::warm(&edge, &model::Url::parse("http://shop.example/purge/a").unwrap(), &Default::default()).await },
     );
     assert_eq!((lab.purged("e1").len(), lab.origin.count()), (0, 1));
 }

@@ -374,7 +374,7 @@ fn trace_shows_the_hop_without_its_query() {
     store(&lab, Reply::new(FILE, "layer"));
     let edge = lab.edge("n1").clone();
     let url = model::Url::parse("http://shop.example/a").unwrap();
-    let traced = lab.finish(async move { edge::trace(&edge, &url, 1).await });
+    let traced = lab.finish(async move { edge::trace(&edge, &url, &Default::default(), 1).await });
     let steps = traced.steps.iter().map(|it| format!("{}: {}\n", it.step, it.effect));
     let steps = String::from_iter(steps);
     assert!(steps.contains("follow-redirect: to http://files.store.example/data\n"), "{steps}");

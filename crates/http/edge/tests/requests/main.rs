@@ -35,6 +35,7 @@ mod applications;
 mod esi;
 mod prefetch;
 mod video;
+mod warm;
 mod signed_paths;
 mod rehearsals;
 mod rules;

@@ -397,7 +397,7 @@ fn trace_shows_where_a_redirect_leads_and_names_a_loop() {
 fn trace(lab: &Lab) -> TracedSteps {
     let edge = lab.edge("e1").clone();
     let url = Url::parse("https://shop.example/a").unwrap();
-    lab.finish(async move { edge::trace(&edge, &url, 1).await })
+    lab.finish(async move { edge::trace(&edge, &url, &Default::default(), 1).await })
 }
 
 #[test]

@@ -11,7 +11,7 @@ const MISS: &str = "cache: lookup → miss → lead → serve";
 
 async fn states(edge: Arc<edge::Edge>, target: &'static str) -> Vec<String> {
     let url = Url::parse(&format!("https://shop.example{target}")).unwrap();
-    let mut steps = edge::trace(&edge, &url, 1).await.steps;
+    let mut steps = edge::trace(&edge, &url, &Default::default(), 1).await.steps;
     steps.retain(|it| ["cache", "slice", "fill"].contains(&&*it.step));
     Vec::from_iter(steps.into_iter().map(|it| format!("{}: {}", it.step, it.effect)))
 }

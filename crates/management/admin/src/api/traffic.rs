@@ -3,7 +3,6 @@
 use std::net::IpAddr;
 
 use axum::Json;
-use http::{HeaderMap, HeaderName, HeaderValue};
 use manage::view::{
     AdviceQuery, AdviceReport, Handling, ImageReport, TraceRequest, Traced, Traffic, TrafficQuery,
     VersionedReport,
@@ -68,7 +67,7 @@ async fn read_traffic(session: Authorized, Asked(query): Asked<TrafficQuery>) ->
     responses((status = 200, description = "The way of the request", body = Traced), WriteProblems)
 )]
 async fn trace(session: Authorized, Given(request): Given<TraceRequest>) -> Reply<Traced> {
-    Ok(Json(session.trace(&request.url).await?))
+    Ok(Json(session.trace(request).await?))
 }
 
 /// Settings that would raise the hit ratio
@@ -120,17 +119,7 @@ async fn read_handling(
     Asked(request): Asked<RequestQuery>,
 ) -> Reply<Handling> {
     let malformed = |reason: String| Problem::new(Fault::Malformed, reason);
-    let mut fields = HeaderMap::new();
-    for line in request.fields.lines() {
-        let expected = || malformed(format!("fields: {line:?} given, expected `Name: value`"));
-        let (name, value) = line.split_once(':').ok_or_else(expected)?;
-        let name = HeaderName::try_from(name.trim()).map_err(|_| expected())?;
-        fields.append(
-            name,
-            HeaderValue::from_bytes(value.trim().as_bytes()).map_err(|_| expected())?,
-        );
-    }
     let method = request.method.as_deref().unwrap_or("GET").to_ascii_uppercase().parse();
     let method = method.map_err(|_| malformed("method: expected one such as POST".into()))?;
-    Ok(Json(session.handling((&method, &request.url), &fields, request.address).await?))
+    Ok(Json(session.handling((&method, &request.url), &request.fields, request.address).await?))
 }

@@ -2,12 +2,11 @@
 
 use std::net::IpAddr;
 
-use bytes::Bytes;
-use http::{HeaderMap, Method};
+use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use model::Url;
 use model::evidence::Area;
 use model::explanation::Decision;
-use wire::explain::{ExplainRequest, Explanation};
+use wire::explain::{ExplainRequest, Explanation, HeaderLines};
 
 use crate::error::Error;
 use crate::session::Session;
@@ -18,20 +17,17 @@ impl Session {
     pub async fn handling(
         &self,
         (method, url): (&Method, &str),
-        headers: &HeaderMap,
+        headers: &str,
         address: Option<IpAddr>,
     ) -> Result<Handling, Error> {
         let host = Url::parse(url)?.authority.host;
         self.require_host(&host)?;
         let site = self.state().distribution_for(&host).map(|site| site.name.clone());
         let site = site.ok_or_else(|| Error::Invalid(format!("no site is for {host}")))?;
-        let lines = headers.iter();
         let request = ExplainRequest {
             method: method.to_string(),
             url: url.to_owned(),
-            headers: lines
-                .map(|(name, it)| (name.to_string(), Bytes::copy_from_slice(it.as_bytes())))
-                .collect(),
+            headers: header_lines("fields", headers.lines())?,
             address,
         };
         let explanation = self.explain(&request, site.as_str()).await?;
@@ -66,4 +62,19 @@ impl Session {
         }
         Ok(explanation)
     }
+}
+
+/// Parses the headers that an operator has given as `key`. No error quotes a value.
+pub(super) fn header_lines(
+    key: &str,
+    lines: impl IntoIterator<Item = impl AsRef<str>>,
+) -> Result<HeaderLines, Error> {
+    let parse = |line: &str| {
+        let (name, value) = line.split_once(':')?;
+        let name = HeaderName::try_from(name.trim()).ok()?;
+        Some((name, HeaderValue::from_bytes(value.trim().as_bytes()).ok()?))
+    };
+    let headers: Option<HeaderMap> = lines.into_iter().map(|it| parse(it.as_ref())).collect();
+    let expected = || Error::Invalid(format!("{key}: expected `Name: value` for each header"));
+    headers.as_ref().map(HeaderLines::of).ok_or_else(expected)
 }

@@ -4,6 +4,7 @@ use model::{CacheKey, NodeName, Region, Tier, Url};
 use wire::origins::{self, Warm};
 use wire::report::Section;
 
+use super::handling::header_lines;
 use crate::error::Error;
 use crate::session::Session;
 use crate::view::{OriginStatus, Origins, WarmRequest, Warmed};
@@ -33,18 +34,20 @@ impl Session {
     }
 
     /// Has an edge of the region request a URL.
-    pub async fn warm(&self, WarmRequest { url, region }: WarmRequest) -> Result<Warmed, Error> {
-        let url = Url::parse(&url)?;
+    pub async fn warm(&self, request: WarmRequest) -> Result<Warmed, Error> {
+        let url = Url::parse(&request.url)?;
         self.require_host(&url.authority.host)?;
-        let url = url.to_string();
-        let edge = self.edge_for(&url, &region)?;
-        let Ok(warmed) = self.nodes.ask(&edge, &Warm(url)).await else {
-            let problem = Some(format!("{edge} did not answer"));
-            return Ok(Warmed { status: 504, problem, ..Warmed::default() });
-        };
-        let origins::Warmed { status, bytes, was_cached, problem, try_again } = warmed;
+        let state = self.state();
+        let signature_in_path =
+            state.distribution_for(&url.authority.host).is_some_and(|it| it.signature_in_path);
+        let query = Warm(url.to_string(), header_lines("headers", request.headers)?);
+        let edge = self.edge_for(&query.0, &request.region)?;
+        let warmed = self.nodes.ask(&edge, &query).await.unwrap_or_else(|error| {
+            origins::Warmed { status: 504, problem: format!("{edge}: {error}"), ..Default::default() }
+        });
+        let origins::Warmed { status, bytes, was_cached, problem, try_again, playlist } = warmed;
         let problem = Some(problem).filter(|problem| !problem.is_empty());
-        Ok(Warmed { status, bytes, was_cached, problem, try_again })
+        Ok(Warmed { status, bytes, was_cached, problem, try_again, playlist, signature_in_path })
     }
 
     /// The edge of `region` that requests `url`: always the same one, as long as it lives.

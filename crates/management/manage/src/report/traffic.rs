@@ -12,10 +12,11 @@ use wire::explain::{TraceSteps, TracedSteps};
 use wire::report::{NodeReport, Section};
 use wire::routing::GetRoute;
 
+use super::handling::header_lines;
 use crate::error::{Error, check_range};
 use crate::session::Session;
 use crate::view::{
-    MarkKind, Route, RouteQuery, SettingChange, Traced, Traffic, TrafficQuery, silent,
+    MarkKind, Route, RouteQuery, SettingChange, TraceRequest, Traced, Traffic, TrafficQuery, silent,
 };
 
 /// The pauses before nodes are asked about a trace.
@@ -63,11 +64,13 @@ impl Session {
     }
 
     /// Requests a URL at this edge or another, and asks all nodes what they did for it.
-    pub async fn trace(&self, url: &str) -> Result<Traced, Error> {
+    pub async fn trace(&self, TraceRequest { url, headers }: TraceRequest) -> Result<Traced, Error> {
         let id = self.host.dice().max(1);
-        let url = Url::parse(url)?;
+        let url = Url::parse(&url)?;
         self.require_host(&url.authority.host)?;
-        let TracedSteps { status, bytes, steps, not_cached } = self.send_traced(&url, id).await?;
+        let headers = header_lines("headers", headers)?;
+        let query = TraceSteps { url: url.to_string(), headers, trace: id };
+        let TracedSteps { status, bytes, steps, not_cached } = self.send_traced(&query).await?;
         let mut traced = Traced::default();
         // Nodes record a request once its response has ended, which upper tiers notice later.
         for pause in PAUSES_MS {
@@ -106,11 +109,11 @@ impl Session {
     }
 
     /// Has the nearest edge request `url`.
-    async fn send_traced(&self, url: &Url, trace: u128) -> Result<TracedSteps, Error> {
+    async fn send_traced(&self, query: &TraceSteps) -> Result<TracedSteps, Error> {
         let failed = |why: String| Error::Invalid(format!("{why}: send this to an edge (--admin)"));
         let edge = self.nearest_edges().into_iter().next();
         let edge = edge.ok_or_else(|| failed("no edge is alive".to_owned()))?;
-        let response = self.nodes.ask(&edge, &TraceSteps { url: url.to_string(), trace }).await;
+        let response = self.nodes.ask(&edge, query).await;
         response.map_err(|error| failed(format!("{edge}: {error}")))
     }
 }

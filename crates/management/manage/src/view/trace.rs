@@ -16,6 +16,10 @@ pub struct TraceRequest {
     /// The URL, as viewers use it.
     #[schema(examples("https://shop.example/style.css"))]
     pub url: String,
+    /// Request headers besides a browser's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(examples(json!(["Origin: https://www.shop.example"])))]
+    pub headers: Vec<String>,
 }
 
 /// What happened to the request.

@@ -1,6 +1,7 @@
 //! Filling caches ahead of viewers.
 
 use model::Region;
+use model::playlist::Playlist;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -14,6 +15,10 @@ pub struct WarmRequest {
     /// The region.
     #[schema(value_type = String)]
     pub region: Region,
+    /// Request headers besides a browser's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(examples(json!(["Origin: https://www.shop.example"])))]
+    pub headers: Vec<String>,
 }
 
 /// What the caches of the region have now.
@@ -30,4 +35,10 @@ pub struct Warmed {
     pub problem: Option<String>,
     /// Whether it may succeed in a moment, when the origin gets fewer requests.
     pub try_again: bool,
+    /// What it names, if it is an HLS playlist. These URLs are not requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub playlist: Option<Playlist>,
+    /// Whether its site has `signature_in_path`.
+    #[serde(default)]
+    pub signature_in_path: bool,
 }

@@ -25,11 +25,14 @@ pub(crate) struct Arguments {
     /// The URL, as viewers use it.
     #[arg(value_parser = Url::parse)]
     url: Url,
+    /// A request header, such as `Cookie: session=1`.
+    #[arg(short = 'H', value_name = "HEADER")]
+    header: Vec<String>,
 }
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let request = TraceRequest { url: arguments.url.to_string() };
+    let request = TraceRequest { url: arguments.url.to_string(), headers: arguments.header };
     let traced: Traced = globals.admin.post("/v1/trace", &request, DEADLINE).await?;
     globals.show(&traced, || Way(&traced))?;
     Ok(if traced.status < 500 { ExitCode::SUCCESS } else { ExitCode::FAILURE })

@@ -3,14 +3,17 @@
 //! An edge of each region requests each URL as a viewer would, so the regionals and shields have
 //! the content too, and the limits of the origin hold.
 
-use std::collections::BTreeMap;
+mod queue;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use futures_util::{StreamExt, stream};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use http::Method;
 use manage::view::{Status, WarmRequest, Warmed};
 use model::{Invalid, Region, Url};
@@ -20,6 +23,7 @@ use terminal::units::{count, grouped};
 
 use super::{url_list, warnings};
 use crate::client::Globals;
+use queue::{Job, Queue};
 
 /// Longer than a node waits for the edge.
 const DEADLINE: Duration = Duration::from_secs(130);
@@ -34,11 +38,11 @@ const FILE_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// Fill the caches ahead of viewers.
 ///
-/// One edge of each region requests each URL as a browser would. The exit status is 0 if all of
-/// them are cached then.
+/// One edge of each region requests each URL as a browser would, and for an HLS playlist its variants
+/// and segments too. No signature is needed. The exit status is 0 if all of them are cached then.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// The site: `https://shop.example/`. Paths in the file are relative to it.
+    /// A URL or playlist; with --file, the site to which its paths are relative.
     #[arg(value_parser = Url::parse)]
     url: Url,
     /// A sitemap, or a file with a URL or path in the first column of each line; `-` reads standard
@@ -48,6 +52,9 @@ pub(crate) struct Arguments {
     /// The region whose caches are filled [default: all that have edges].
     #[arg(long)]
     region: Option<Region>,
+    /// A request header, such as `Origin: https://www.shop.example`.
+    #[arg(short = 'H', value_name = "HEADER")]
+    header: Vec<String>,
     /// Concurrent requests.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     at_once: u8,
@@ -56,40 +63,53 @@ pub(crate) struct Arguments {
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
     let urls = urls(&arguments)?;
-    let regions = match arguments.region {
+    let regions = match arguments.region.clone() {
         Some(region) => [(region, true)].into(),
         None => edge_regions(globals).await?,
     };
     let only = regions.keys().next().filter(|_| regions.len() == 1);
-    let mut summary = Summary { total: Report::of(only.cloned()), regions: Vec::new() };
+    let mut summary =
+        Summary { total: Report::of(only.cloned()), regions: Vec::new(), notes: BTreeMap::new() };
     for (region, &has_live_edge) in &regions {
         let mut report = Report::of(Some(region.clone()));
-        let warmed = urls.iter().map(|url| async move {
+        let mut queue = Queue::of(&urls);
+        let mut running = FuturesUnordered::new();
+        let headers = &arguments.header;
+        let start = |job: Job| async move {
             if !has_live_edge {
                 let problem = Some(format!("no edge is alive in {region}"));
-                return (url, Ok(Warmed { problem, ..Warmed::default() }));
+                return (Ok(Warmed { problem, ..Warmed::default() }), job);
             }
-            (url, warm(url, region, globals).await)
-        });
-        let mut warmed = stream::iter(warmed).buffer_unordered(arguments.at_once.into());
-        while let Some((url, warmed)) = warmed.next().await {
-            let warmed = warmed?;
-            summary.total.add(url.clone(), warmed.clone());
-            report.add(url.clone(), warmed);
+            let url = job.url.clone();
+            let request = WarmRequest { url, region: region.clone(), headers: headers.clone() };
+            (warm(&request, globals).await, job)
+        };
+        loop {
+            let room = usize::from(arguments.at_once) - running.len();
+            running.extend(std::iter::from_fn(|| queue.pop()).take(room).map(start));
+            let Some((warmed, job)) = running.next().await else { break };
+            let mut warmed = warmed?;
+            if let Some(playlist) = warmed.playlist.take() {
+                queue.follow(&job, &playlist, warmed.signature_in_path);
+            }
+            summary.total.add(job.url.clone(), warmed.clone());
+            report.add(job.url, warmed);
             let Report { cached, failed, bytes, .. } = report;
-            let done = format!("{} of {} URLs", cached + failed, urls.len());
+            let done = format!("{} of {} URLs", cached + failed, queue.known());
             output::progress(format!("{region}: {done}  {}  {failed} failed", mebibytes(bytes)));
+        }
+        for (reason, urls) in queue.notes {
+            summary.notes.entry(reason).or_default().extend(urls);
         }
         summary.regions.push(report);
     }
     output::clear_progress();
-    globals.show(&summary, || summary.regions.iter().map(Report::to_string).collect::<String>())?;
+    globals.show(&summary, || &summary)?;
     Ok(if summary.total.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-async fn warm(url: &str, region: &Region, globals: &Globals) -> anyhow::Result<Warmed> {
-    let request = WarmRequest { url: url.to_owned(), region: region.clone() };
-    let body = serde_json::to_vec(&request)?;
+async fn warm(request: &WarmRequest, globals: &Globals) -> anyhow::Result<Warmed> {
+    let body = serde_json::to_vec(request)?;
     let mut retries = 0;
     loop {
         let answer = globals.admin.expect(Method::POST, "/v1/warm", body.clone().into(), DEADLINE);
@@ -154,6 +174,18 @@ struct Summary {
     #[serde(flatten)]
     total: Report,
     regions: Vec<Report>,
+    /// What playlists name that needs a look, by the reason.
+    notes: BTreeMap<&'static str, BTreeSet<String>>,
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.regions.iter().try_for_each(|report| write!(f, "{report}"))?;
+        if !self.notes.is_empty() {
+            writeln!(f, "In the playlists:")?;
+        }
+        self.notes.iter().try_for_each(|(reason, urls)| write_urls(f, reason, urls.iter()))
+    }
 }
 
 /// What became of the URLs.
@@ -206,15 +238,22 @@ impl fmt::Display for Report {
             let failed = count(*failed, "URL is", "URLs are");
             writeln!(f, "{}", paint(BAD, format!("{failed} not cached:")))?;
         }
-        for (problem, urls) in problems {
-            writeln!(f, "  {problem}: {}", count(urls.len() as u64, "URL", "URLs"))?;
-            urls.iter().take(SHOWN_MAX).try_for_each(|url| writeln!(f, "    {url}"))?;
-            if urls.len() > SHOWN_MAX {
-                writeln!(f, "    … (--json has all)")?;
-            }
-        }
-        Ok(())
+        problems.iter().try_for_each(|(problem, urls)| write_urls(f, problem, urls.iter()))
     }
+}
+
+fn write_urls<'a>(
+    f: &mut fmt::Formatter<'_>,
+    reason: &str,
+    urls: impl ExactSizeIterator<Item = &'a String>,
+) -> fmt::Result {
+    let all = urls.len();
+    writeln!(f, "  {reason}: {}", count(all as u64, "URL", "URLs"))?;
+    urls.take(SHOWN_MAX).try_for_each(|url| writeln!(f, "    {}", output::inline(url)))?;
+    if all > SHOWN_MAX {
+        writeln!(f, "    … (--json has all)")?;
+    }
+    Ok(())
 }
 
 fn mebibytes(bytes: u64) -> String {
@@ -249,7 +288,7 @@ mod tests {
         let read = |text: &str| {
             std::fs::write(&file, text).unwrap();
             let url = Url::parse("p.example").unwrap();
-            urls(&Arguments { url, file: Some(file.path().into()), region: None, at_once: 1 })
+            urls(&Arguments { url, file: Some(file.path().into()), region: None, header: Vec::new(), at_once: 1 })
         };
         assert_eq!(read("\u{feff}p.example/a\r\n\r\n# b\r\n").unwrap(), ["https://p.example/a"]);
         let error = format!("{:#}", read("/a\n\nftp://p.example/b").unwrap_err());
@@ -262,9 +301,8 @@ mod tests {
         let warmed = |status, problem: Option<&str>| Warmed {
             status,
             bytes: 1 << 20,
-            was_cached: false,
             problem: problem.map(str::to_owned),
-            try_again: false,
+            ..Warmed::default()
         };
         report.add("https://a/1".into(), warmed(200, None));
         (0..7)

@@ -14,8 +14,8 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         let engine = Arc::new(functions::Engine::default());
         Ok(edge::explain(&node.edge, &request, Some(engine)).await)
     });
-    handlers.add(node, |node, TraceSteps { url, trace }| async move {
-        let url = Url::parse(&url).map_err(|_| QueryError::Malformed)?;
-        Ok(edge::trace(&node.edge, &url, trace).await)
+    handlers.add(node, |node, TraceSteps { url, headers, trace }| async move {
+        let (url, headers) = Url::parse(&url).ok().zip(headers.to_map()).ok_or(QueryError::Malformed)?;
+        Ok(edge::trace(&node.edge, &url, &headers, trace).await)
     });
 }

@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use edge::Edge;
 use follow::nodes::Handlers;
 use model::Url;
-use ports::Scheme;
 use wire::origins::{
-    Fallback, GetFallbacks, GetOriginRtt, ProbeOrigin, ReportLoad, TimeOrigin, Warm, Warmed,
+    Fallback, GetFallbacks, GetOriginRtt, ProbeOrigin, ReportLoad, TimeOrigin, Warm,
 };
+use wire::query::QueryError;
 use wire::tunnel::{Announce, GetConnectorStates, ReachesNode, RetireConnections};
 
 use super::Sources;
@@ -42,27 +41,12 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         node.relay.connectors.note(announce);
         Ok(())
     });
-    handlers.add(node, |node, Warm(url)| async move { Ok(warm(&node.edge, url).await) });
+    handlers.add(node, |node, Warm(url, headers)| async move {
+        let (url, headers) = Url::parse(&url).ok().zip(headers.to_map()).ok_or(QueryError::Malformed)?;
+        Ok(edge::warm(&node.edge, &url, &headers).await)
+    });
 }
 
 pub(super) fn fallbacks(node: &Sources) -> Vec<Fallback> {
     node.origins.fallbacks().into_iter().take(FALLBACKS_MAX).collect()
-}
-
-async fn warm(edge: &Arc<Edge>, url: String) -> Warmed {
-    let Ok(Url { is_https, authority, target, .. }) = Url::parse(&url) else {
-        return Warmed { status: 400, problem: url, ..Warmed::default() };
-    };
-    let scheme = if is_https == Some(false) { Scheme::Http } else { Scheme::Https };
-    let warmed = edge::warm(edge, scheme, &authority.to_string(), &target).await;
-    let edge::Warmed { status, bytes, was_cached, is_cached, is_whole, is_early } = warmed;
-    let problem = match () {
-        () if !is_whole => "the response broke off".to_owned(),
-        () if status.is_client_error() || status.is_server_error() => {
-            format!("status {}", status.as_u16())
-        }
-        () if !is_cached => "the response may not be stored".to_owned(),
-        () => String::new(),
-    };
-    Warmed { status: status.as_u16(), bytes, was_cached, problem, try_again: is_early }
 }
