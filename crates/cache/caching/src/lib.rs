@@ -49,7 +49,8 @@ pub use encode::{
 pub use endless::{ENDLESS_AFTER, may_be_endless};
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{
-    Rules, ensure_date, heuristic_lifetime, initial_age, may_be_unfinished, said_age, states_lifetime,
+    Rules, ensure_date, heuristic_lifetime, initial_age, may_be_unfinished, said_age,
+    states_lifetime,
 };
 pub use hop::{
     is_hop_by_hop, set_length, stated_length, strip_hop_by_hop, strip_request_hop_by_hop,

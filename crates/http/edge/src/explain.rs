@@ -49,7 +49,12 @@ pub fn explain<'a>(
 }
 
 /// Requests `url`, and has all nodes record what they do for it as the trace `id`.
-pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, headers: &'a HeaderMap, id: u128) -> BoxFuture<'a, TracedSteps> {
+pub fn trace<'a>(
+    edge: &'a Arc<Edge>,
+    url: &'a Url,
+    headers: &'a HeaderMap,
+    id: u128,
+) -> BoxFuture<'a, TracedSteps> {
     Box::pin(async move {
         let request = warm::request(Method::GET, url, headers);
         let mut account = open_account(&edge.world, &request);

@@ -22,7 +22,11 @@ use crate::refusal::Refusal;
 use crate::request::Kind;
 
 /// Requests `url` as a viewer of this edge, with further `headers`.
-pub fn warm<'a>(edge: &'a Arc<Edge>, url: &'a Url, headers: &'a HeaderMap) -> BoxFuture<'a, Warmed> {
+pub fn warm<'a>(
+    edge: &'a Arc<Edge>,
+    url: &'a Url,
+    headers: &'a HeaderMap,
+) -> BoxFuture<'a, Warmed> {
     Box::pin(async move {
         let send = |method, directive: Option<&'static str>| {
             let mut request = request(method, url, headers);
@@ -73,7 +77,8 @@ pub fn warm<'a>(edge: &'a Arc<Edge>, url: &'a Url, headers: &'a HeaderMap) -> Bo
 /// Its account is dropped, since it is no viewer's request.
 async fn send(edge: &Arc<Edge>, mut request: Request) -> Response {
     request.headers.metadata.is_background = true;
-    let mut response = handle_as(edge, open_account(&edge.world, &request), request, Kind::Own).await;
+    let mut response =
+        handle_as(edge, open_account(&edge.world, &request), request, Kind::Own).await;
     response.delivery.discard_account();
     response
 }

@@ -144,7 +144,8 @@ fn guards(site: &Distribution, path: &str) -> [bool; 6] {
 fn lifetime(site: &Distribution, path: &str) -> u32 {
     let path = Path::parse(path).unwrap();
     let rules = policy::origin_response::Rules { all: &site.origin_responses, path: &path };
-    let by_rule = rules.default_ttl(http::StatusCode::OK, &http::HeaderMap::new(), |_| Default::default());
+    let by_rule =
+        rules.default_ttl(http::StatusCode::OK, &http::HeaderMap::new(), |_| Default::default());
     let policy = &serving(site, path.as_str()).cache_policy;
     by_rule.map_or(policy.default_ttl_seconds, |it| it.as_secs().try_into().unwrap())
 }

@@ -39,7 +39,10 @@ pub fn new_key(document: &Document) -> Option<&'static str> {
         (in_behavior(|it| it.serve_stale_on_error), "serve_stale_on_error"),
         (in_behavior(|it| it.serve_stale_after_seconds.is_some()), "serve_stale_after_seconds"),
         (in_behavior(|it| it.ignore_origin_header), "ignore_origin_header"),
-        (in_response_rule(|it| it.heuristic_max_ttl_seconds.is_some()), "heuristic_max_ttl_seconds"),
+        (
+            in_response_rule(|it| it.heuristic_max_ttl_seconds.is_some()),
+            "heuristic_max_ttl_seconds",
+        ),
     ];
     keys.into_iter().find_map(|(is_set, key)| is_set.then_some(key))
 }

@@ -49,7 +49,8 @@ impl Playlist {
             let mut seen = BTreeSet::new();
             references.retain(|it| seen.insert(it.clone()));
         }
-        let has_ended = tags.contains("#EXT-X-ENDLIST") || tags.contains("#EXT-X-PLAYLIST-TYPE:VOD");
+        let has_ended =
+            tags.contains("#EXT-X-ENDLIST") || tags.contains("#EXT-X-PLAYLIST-TYPE:VOD");
         playlist.is_live = tags.contains("#EXT-X-TARGETDURATION") && !has_ended;
         playlist.has_variables = tags.contains("#EXT-X-DEFINE");
         Some(playlist)

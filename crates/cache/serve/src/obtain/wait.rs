@@ -127,7 +127,8 @@ impl Context<'_> {
             // From the start of the fill, so that only the first request waits for an origin that hangs.
             let waited = self.world.host.now().since(reader.fill().began_at);
             let timeout = Duration::from_secs(seconds.into()).saturating_sub(waited);
-            if let Either::Left(_) = within(&*self.world.host, timeout, reader.head().boxed()).await {
+            if let Either::Left(_) = within(&*self.world.host, timeout, reader.head().boxed()).await
+            {
                 return None;
             }
             if let Some(step) = self.stale_after(Failure::TimedOut) {

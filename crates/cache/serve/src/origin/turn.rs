@@ -93,7 +93,11 @@ fn is_cacheable(resolved: &Resolved, OriginAnswer { status, headers, .. }: &Orig
     let rules = Rules {
         policy: &resolved.behavior().cache_policy,
         error_min_ttl: None,
-        default_ttl: resolved.origin_rules().default_ttl(*status, headers, caching::heuristic_lifetime),
+        default_ttl: resolved.origin_rules().default_ttl(
+            *status,
+            headers,
+            caching::heuristic_lifetime,
+        ),
         is_admitted: false,
         serves_stale: false,
     };

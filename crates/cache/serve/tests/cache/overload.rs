@@ -97,7 +97,12 @@ fn fill_with_most_viewers_goes_first_and_warming_last() {
     let _first = lab.get(&node, "/first");
     let edge = lab.edge(&node).clone();
     lab.spawn(Box::pin(async move {
-        edge::warm(&edge, &model::Url::parse("http://shop.example/warm").unwrap(), &Default::default()).await;
+        edge::warm(
+            &edge,
+            &model::Url::parse("http://shop.example/warm").unwrap(),
+            &Default::default(),
+        )
+        .await;
     }));
     lab.run();
     let _viewers = ["/rare", "/hot", "/hot"].map(|target| lab.get(&node, target));

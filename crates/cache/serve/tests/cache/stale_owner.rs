@@ -179,7 +179,9 @@ fn warming_after_a_soft_purge_stores_the_new_content() {
     lab.origin.on("/a", Reply::new(REVALIDATE, "new"));
     lab.soften("/a");
     let edge = lab.edge("e1").clone();
-    let warmed =
-        lab.finish(async move { edge::warm(&edge, &model::Url::parse("http://shop.example/a").unwrap(), &Default::default()).await });
+    let warmed = lab.finish(async move {
+        edge::warm(&edge, &model::Url::parse("http://shop.example/a").unwrap(), &Default::default())
+            .await
+    });
     assert!(warmed.is_cached && !warmed.was_cached);
 }

@@ -76,8 +76,12 @@ fn admit(
     let SentUrl { host, target, signature } = &request.sent;
     let shown = match signature {
         SignatureSource::Waived => return Ok(()),
-        SignatureSource::QueryOrCookies => Shown::read(request.scheme, host, target, &request.headers),
-        SignatureSource::Path(parameters) => Shown::in_path(request.scheme, host, target, parameters),
+        SignatureSource::QueryOrCookies => {
+            Shown::read(request.scheme, host, target, &request.headers)
+        }
+        SignatureSource::Path(parameters) => {
+            Shown::in_path(request.scheme, host, target, parameters)
+        }
     };
     let shown = shown.map_err(Refusal::NoAccess)?;
     let trusted =

@@ -250,8 +250,13 @@ fn requests_of_the_node_itself_never_purge() {
     let lab = Lab::with_keys(purging, json!({}));
     lab.origin.on("/purge/a", Reply::new(FRESH, "a"));
     let edge = lab.edge("e1").clone();
-    lab.finish(
-        async move { edge::warm(&edge, &model::Url::parse("http://shop.example/purge/a").unwrap(), &Default::default()).await },
-    );
+    lab.finish(async move {
+        edge::warm(
+            &edge,
+            &model::Url::parse("http://shop.example/purge/a").unwrap(),
+            &Default::default(),
+        )
+        .await
+    });
     assert_eq!((lab.purged("e1").len(), lab.origin.count()), (0, 1));
 }

@@ -64,7 +64,10 @@ fn neither_logs_nor_the_origin_see_the_signature() {
     lab.ask("e1", Ask::get(&link(TITLE, "/video/1/1.ts")).with(&format!("referer:{page}")));
     let seen = Vec::from_iter(lab.origin.seen().into_iter().map(|it| (it.target, it.headers)));
     let seen = format!("{seen:?} {:?}", lab.accounts("e1"));
-    assert!(seen.contains("shop.example/video/1/player.html") && !seen.contains("Policy"), "{seen}");
+    assert!(
+        seen.contains("shop.example/video/1/player.html") && !seen.contains("Policy"),
+        "{seen}"
+    );
 }
 
 #[test]

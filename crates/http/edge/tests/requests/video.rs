@@ -8,8 +8,7 @@ use serde_json::json;
 const PLAYLIST: &str = "/1/main.m3u8";
 
 fn video(cors: serde_json::Value) -> Lab {
-    let rule =
-        json!({ "path_pattern": "*.m3u8", "default_ttl_seconds": 1, "heuristic_max_ttl_seconds": 30 });
+    let rule = json!({ "path_pattern": "*.m3u8", "default_ttl_seconds": 1, "heuristic_max_ttl_seconds": 30 });
     let behavior = json!({
         "cache_policy": { "default_ttl_seconds": 3600 },
         "serve_stale_on_error": true,

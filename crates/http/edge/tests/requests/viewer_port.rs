@@ -79,8 +79,14 @@ fn error_page_is_fetched_for_the_viewers_port() {
 fn warming_a_url_with_a_port_fills_the_copy_for_that_port() {
     let lab = echoing();
     let edge = lab.edge("e1").clone();
-    let warmed =
-        lab.finish(async move { edge::warm(&edge, &model::Url::parse("http://shop.example:81/a").unwrap(), &Default::default()).await });
+    let warmed = lab.finish(async move {
+        edge::warm(
+            &edge,
+            &model::Url::parse("http://shop.example:81/a").unwrap(),
+            &Default::default(),
+        )
+        .await
+    });
     assert!(warmed.is_cached);
     let cached = |host| lab.ask("e1", at(host).with("cache-control:only-if-cached")).status();
     assert_eq!((cached("shop.example:81"), cached("shop.example")), (200, 504));

@@ -9,8 +9,8 @@ use model::rule::{Conditions, Target};
 use model::{Distribution, Glob, Path, Scope, Tag};
 
 use super::target;
-use crate::{access, image};
 use crate::readings::INDEX_FILE;
+use crate::{access, image};
 
 /// `scope` as it enters the log: the bare path of an image covers every query, and a signed link all
 /// links to its file.
@@ -58,7 +58,9 @@ pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<S
 
 fn unsign(site: &Distribution, scope: &mut Scope) {
     match scope {
-        Scope::Url { path, .. } | Scope::Path { path, .. } | Scope::Prefix { directory: path, .. } => {
+        Scope::Url { path, .. }
+        | Scope::Path { path, .. }
+        | Scope::Prefix { directory: path, .. } => {
             *path = access::without_signature(site, path.clone());
         }
         Scope::Glob { pattern, .. } => {

@@ -42,8 +42,10 @@ impl Session {
             state.distribution_for(&url.authority.host).is_some_and(|it| it.signature_in_path);
         let query = Warm(url.to_string(), header_lines("headers", request.headers)?);
         let edge = self.edge_for(&query.0, &request.region)?;
-        let warmed = self.nodes.ask(&edge, &query).await.unwrap_or_else(|error| {
-            origins::Warmed { status: 504, problem: format!("{edge}: {error}"), ..Default::default() }
+        let warmed = self.nodes.ask(&edge, &query).await.unwrap_or_else(|error| origins::Warmed {
+            status: 504,
+            problem: format!("{edge}: {error}"),
+            ..Default::default()
         });
         let origins::Warmed { status, bytes, was_cached, problem, try_again, playlist } = warmed;
         let problem = Some(problem).filter(|problem| !problem.is_empty());

@@ -64,7 +64,10 @@ impl Session {
     }
 
     /// Requests a URL at this edge or another, and asks all nodes what they did for it.
-    pub async fn trace(&self, TraceRequest { url, headers }: TraceRequest) -> Result<Traced, Error> {
+    pub async fn trace(
+        &self,
+        TraceRequest { url, headers }: TraceRequest,
+    ) -> Result<Traced, Error> {
         let id = self.host.dice().max(1);
         let url = Url::parse(&url)?;
         self.require_host(&url.authority.host)?;

@@ -288,7 +288,13 @@ mod tests {
         let read = |text: &str| {
             std::fs::write(&file, text).unwrap();
             let url = Url::parse("p.example").unwrap();
-            urls(&Arguments { url, file: Some(file.path().into()), region: None, header: Vec::new(), at_once: 1 })
+            urls(&Arguments {
+                url,
+                file: Some(file.path().into()),
+                region: None,
+                header: Vec::new(),
+                at_once: 1,
+            })
         };
         assert_eq!(read("\u{feff}p.example/a\r\n\r\n# b\r\n").unwrap(), ["https://p.example/a"]);
         let error = format!("{:#}", read("/a\n\nftp://p.example/b").unwrap_err());

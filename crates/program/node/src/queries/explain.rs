@@ -15,7 +15,8 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         Ok(edge::explain(&node.edge, &request, Some(engine)).await)
     });
     handlers.add(node, |node, TraceSteps { url, headers, trace }| async move {
-        let (url, headers) = Url::parse(&url).ok().zip(headers.to_map()).ok_or(QueryError::Malformed)?;
+        let (url, headers) =
+            Url::parse(&url).ok().zip(headers.to_map()).ok_or(QueryError::Malformed)?;
         Ok(edge::trace(&node.edge, &url, &headers, trace).await)
     });
 }

@@ -42,7 +42,8 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         Ok(())
     });
     handlers.add(node, |node, Warm(url, headers)| async move {
-        let (url, headers) = Url::parse(&url).ok().zip(headers.to_map()).ok_or(QueryError::Malformed)?;
+        let (url, headers) =
+            Url::parse(&url).ok().zip(headers.to_map()).ok_or(QueryError::Malformed)?;
         Ok(edge::warm(&node.edge, &url, &headers).await)
     });
 }
