@@ -30,7 +30,8 @@ pub use reports::{dns, evidence, explanation, rehearsal, traffic};
 use site::bounds;
 pub use site::{
     behavior, cache_share, classification, distribution, error_page, function, images, logging,
-    origin, origin_response, policy, price_class, purging, rule, versioned, viewer_certificate,
+    need, origin, origin_response, policy, price_class, purging, rule, versioned,
+    viewer_certificate,
 };
 pub use viewers::{country, network, party, prefix, viewer};
 
@@ -63,6 +64,7 @@ pub use mesh_settings::MeshSettings;
 pub use moment::Moment;
 pub use name::{DistributionName, Invalid, NodeName, Region};
 pub use name_pattern::NamePattern;
+pub use need::Need;
 pub use network::{Distance, Network};
 pub use node::{Instance, Member, Tier, Tiers};
 pub use notification::Notification;

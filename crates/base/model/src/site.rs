@@ -16,5 +16,6 @@ pub mod rule;
 pub mod versioned;
 pub mod images;
 pub mod distribution;
+pub mod need;
 pub(crate) mod transitions;
 pub mod classification;

@@ -24,7 +24,7 @@ use futures_util::stream::BoxStream;
 use http::StatusCode;
 use model::{
     Attributes, CacheKey, Country, DistributionName, FieldLevelEncryption, Guessed, Invalidation,
-    Level, LogPosition, Moment, NodeName, SiteKey, Tags,
+    Level, LogPosition, Moment, Need, NodeName, SiteKey, Tags,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -226,9 +226,29 @@ pub struct Mesh {
     pub view: Arc<View>,
     /// By seat: whether the node seems alive, by gossip and this node's own connections.
     pub alive: Box<[bool]>,
+    /// By seat: what the node says that it lacks.
+    pub lacks: Box<[Vec<Need>]>,
 }
 
 impl Mesh {
+    /// A mesh in which no node lacks anything.
+    pub fn new(view: Arc<View>, alive: Box<[bool]>) -> Mesh {
+        Mesh { view, alive, lacks: Box::default() }
+    }
+
+    /// Whether the node in `seat` lacks `need`.
+    pub fn lacks(&self, seat: Seat, need: Need) -> bool {
+        self.lacks.get(seat.index()).is_some_and(|all| all.contains(&need))
+    }
+
+    /// Whether the edge `name` has those of a site's `needs` that apply to it.
+    pub fn can_serve(&self, name: &NodeName, needs: &[Need]) -> bool {
+        !needs.iter().any(|need| {
+            let applies = |seat: &Seat| need.applies_to(self.view.member(*seat).tiers);
+            self.view.seat_of(name).filter(applies).is_some_and(|seat| self.lacks(seat, *need))
+        })
+    }
+
     /// Whether the node in `seat` seems alive.
     pub fn is_alive(&self, seat: Seat) -> bool {
         self.alive.get(seat.index()).copied().unwrap_or(false)

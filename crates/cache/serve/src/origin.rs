@@ -263,8 +263,10 @@ fn applied_before(world: &World, requested_at: Moment, age: Duration) -> LogPosi
 /// What an origin's error means for `request`.
 pub(crate) fn failure_for(request: &CacheRequest, error: OriginError) -> Failure {
     match error {
-        // The peer then asks the next node, which may have a share.
-        OriginError::NotEntitled if request.tier != Tier::Edge => Failure::Misdirected,
+        // The peer then asks the next node, which may have a share or the key.
+        OriginError::NotEntitled | OriginError::NoKey(_) if request.tier != Tier::Edge => {
+            Failure::Misdirected
+        }
         other => failure_of(other),
     }
 }
@@ -275,6 +277,7 @@ pub fn failure_of(error: OriginError) -> Failure {
         OriginError::Unreachable(_)
         | OriginError::Unusable(_)
         | OriginError::Misnamed(_)
+        | OriginError::NoKey(_)
         | OriginError::Unsent(_)
         | OriginError::Avoided(_) => Failure::Unreachable,
         OriginError::Unconnected(_) | OriginError::TimedOut(_) => Failure::TimedOut,

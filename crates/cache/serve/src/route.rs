@@ -4,7 +4,7 @@ mod run;
 
 use std::sync::Arc;
 
-use model::{CacheKey, Member, NodeName, Tier};
+use model::{CacheKey, Member, Need, NodeName, Tier};
 use placement::{Hop, Walk};
 use ports::Mesh;
 use ports::account::Source;
@@ -58,9 +58,12 @@ impl Route {
             world.avoids(&mesh.view.member(seat).name, key)
                 && (tier != Tier::Shield || me.is_none_or(may_ask))
         };
+        let need = origin.and_then(|origin| origin.access.as_ref()).map(Need::of);
+        let last_tier = if shields == Chosen::Nobody { Tier::Regional } else { Tier::Shield };
         let able = |seat, tier| {
             (Some(seat) == me || mesh.is_alive(seat) && !is_slow(seat, tier))
                 && (tier != Tier::Shield || may_ask(seat))
+                && need.is_none_or(|need| tier != last_tier || !mesh.lacks(seat, need))
         };
         let region = me.map_or(&world.region, |seat| &mesh.view.member(seat).region);
         let shields = shields.as_shields();

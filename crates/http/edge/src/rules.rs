@@ -339,7 +339,7 @@ impl Rules {
             Some(Action::Block)
                 if !rule.when.country.is_empty() && !edge.ports.countries.are_known() =>
             {
-                let reason = "this edge cannot tell your country: it needs http.countries_file";
+                let reason = "this edge cannot tell your country: it has no database of countries";
                 let status = StatusCode::SERVICE_UNAVAILABLE;
                 return Err(RuleAnswer::new(status, "no-countries", reason).into());
             }

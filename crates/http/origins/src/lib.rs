@@ -54,7 +54,7 @@ use crate::ways::Ways;
 
 pub use stream::Relayed;
 pub use tls::secure_operator;
-pub use ways::{Reach, Relay};
+pub use ways::{BucketKeys, Reach, Relay};
 
 /// The origin servers, over pooled connections. Clones share the pool.
 #[derive(Clone)]
@@ -214,10 +214,15 @@ struct Fetch {
 
 /// Signs `request` for an origin that answers nobody else.
 fn authorize(request: &mut Request, origin: &Origin, lane: &Lane) -> Result<(), OriginError> {
-    let refuse = |why: &str| OriginError::Unreachable(format!("{}: {why}", lane.address));
+    let refuse = |why: &str| OriginError::NoKey(format!("{}: {why}", lane.address));
     let Some(access) = &origin.access else { return Ok(()) };
-    let key = lane.ways.credentials.current();
-    let key = key.map_err(|error| refuse(&format!("requests to it must be signed: {error}")))?;
+    let key = match access.key_digest() {
+        Some(digest) => {
+            let key = lane.ways.bucket_keys.lock().get(&digest).cloned();
+            key.ok_or_else(|| refuse("this node has not got the site's key"))?
+        }
+        None => lane.ways.credentials.current().map_err(|error| refuse(&error.to_string()))?,
+    };
     let is_ours = |name: &http::HeaderName| {
         origin.custom_headers.iter().any(|custom| custom.name.as_header() == name)
     };
@@ -236,7 +241,7 @@ fn authorize(request: &mut Request, origin: &Origin, lane: &Lane) -> Result<(), 
     #[expect(clippy::disallowed_methods, reason = "the service compares the date with its clock")]
     let now = SystemTime::now();
     let signed = sign_s3(unsigned, &key, &access.region, now, is_ours);
-    request.target = signed.map_err(|_| refuse("the node's AWS key is not valid in a header"))?;
+    request.target = signed.map_err(|_| refuse("the key is not valid in a header"))?;
     Ok(())
 }
 

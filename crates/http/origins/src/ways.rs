@@ -1,12 +1,16 @@
 //! What all connections to origins share: the known names, the settings for TLS, and the addresses
 //! that are forbidden.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flow::Bounds;
 use futures_util::future::BoxFuture;
 use http_core::TcpCongestion;
 use model::NodeName;
+use model::purging::Digest;
+use parking_lot::Mutex;
+use policy::sigv4::AccessKey;
 use rustls::client::ResolvesClientCert;
 use text::aws::AwsCredentials;
 use wire::origins::Endpoint;
@@ -44,6 +48,9 @@ pub trait Relay: std::fmt::Debug + Send + Sync {
     ) -> BoxFuture<'_, Option<Box<dyn Relayed>>>;
 }
 
+/// The keys of buckets that a node has, by their digests.
+pub type BucketKeys = Arc<Mutex<BTreeMap<Digest, Arc<AccessKey>>>>;
+
 /// How a node reaches origins, by its own settings.
 #[derive(Debug, Default)]
 pub struct Reach {
@@ -53,6 +60,8 @@ pub struct Reach {
     pub client_certificate: Option<Arc<dyn ResolvesClientCert>>,
     /// The key for origins that want signed requests.
     pub credentials: AwsCredentials,
+    /// The keys that sites have brought.
+    pub bucket_keys: BucketKeys,
     /// The congestion control of what it sends to origins.
     pub congestion: TcpCongestion,
     /// The way to origins that not every node connects to.
@@ -65,14 +74,16 @@ pub(crate) struct Ways {
     pub(crate) tls: Tls,
     pub(crate) bounds: Bounds,
     pub(crate) credentials: AwsCredentials,
+    pub(crate) bucket_keys: BucketKeys,
     pub(crate) congestion: TcpCongestion,
     pub(crate) relay: Option<Arc<dyn Relay>>,
 }
 
 impl Ways {
     pub(crate) fn new(reach: Reach) -> Ways {
-        let Reach { bounds, client_certificate, credentials, congestion, relay } = reach;
+        let Reach { bounds, client_certificate, credentials, bucket_keys, congestion, relay } =
+            reach;
         let (names, tls) = (Names::new(), Tls::showing(client_certificate));
-        Ways { names, tls, bounds, credentials, congestion, relay }
+        Ways { names, tls, bounds, credentials, bucket_keys, congestion, relay }
     }
 }

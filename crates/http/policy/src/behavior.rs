@@ -103,14 +103,13 @@ mod tests {
 
     #[test]
     fn plus_does_not_bypass_a_behavior_if_the_store_reads_it_as_a_space() {
-        use model::origin::{AccessKind, Credentials, OriginAccess};
+        use model::origin::OriginAccess;
         for (pattern, path) in [("/a?20b/*", "/a+b/c"), ("/a+b/*", "/a%20b/c")] {
             let mut shop = distribution(vec![covering(pattern, "one")]);
             let path = Path::parse(path).unwrap();
             assert_eq!(place(&shop, &path), None);
-            let (kind, region, credentials) = (AccessKind::S3, "eu".into(), Credentials::Env);
             let plus = Some(Plus::Space);
-            shop.origins[0].access = Some(OriginAccess { kind, region, credentials, plus });
+            shop.origins[0].access = Some(OriginAccess { plus, ..OriginAccess::by_node("eu") });
             assert_eq!(place(&shop, &path), Some(0), "{pattern}");
             assert_eq!(place(&shop, &Path::parse("/a%2Bb/c").unwrap()), None);
         }

@@ -14,6 +14,7 @@ mod distributions;
 mod invalidations;
 mod mesh;
 mod certificates;
+mod countries;
 mod functions;
 mod addresses;
 mod caches;
@@ -79,6 +80,7 @@ fn routes() -> Routes {
         .merge(invalidations::routes())
         .merge(mesh::routes())
         .merge(certificates::routes())
+        .merge(countries::routes())
         .merge(dns::routes())
         .merge(functions::routes())
         .merge(addresses::routes())

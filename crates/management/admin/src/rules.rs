@@ -43,6 +43,7 @@ pub(crate) const RULES: &[(&str, &str, Rule)] = &[
     ("GET", "/v1/certificates", Site(Read)),
     ("PUT DELETE", "/v1/certificates/{name}", Site(Write)),
     ("POST", "/v1/certificates/{name}/renewal", Site(Write)),
+    ("PUT", "/v1/countries", Mesh(Write)),
     ("GET", "/v1/definitions", Site(Read)),
     ("DELETE", "/v1/definitions/{table}/{name}", Site(Write)),
     ("GET", "/v1/distribution-names", Site(Read)),

@@ -325,6 +325,10 @@ impl manage::Keys for FakeBackend {
         None
     }
 
+    fn bucket_key(&self, _: model::purging::Digest) -> Option<String> {
+        None
+    }
+
     fn read_certificate(&self, _: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {
         let origin = CertificateOrigin::Imported;
         Ok((Certificate { origin, hosts: vec![], issued: 0, expires: 9, chain: vec![] }, vec![1]))
@@ -344,6 +348,13 @@ impl manage::Keys for FakeBackend {
 }
 
 impl manage::Process for FakeBackend {
+    fn keep_countries(
+        &self,
+        _: manage::Upload,
+    ) -> BoxFuture<'_, Result<model::purging::Digest, Error>> {
+        ready(Ok(model::purging::Digest([7; 32]))).boxed()
+    }
+
     fn date(&self) -> Duration {
         Duration::from_secs(1_700_000_000)
     }

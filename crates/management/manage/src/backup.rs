@@ -1,5 +1,5 @@
-//! Collects a backup from one state of the log. The private keys come from an edge that allows
-//! that, encrypted for the caller: this node cannot read them.
+//! Collects a backup from one state of the log. The keys of certificates come from an edge that
+//! allows that, encrypted for the caller: this node cannot read them.
 
 use std::time::Duration;
 
@@ -23,6 +23,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 impl Session {
     /// Everything that operators have put into the mesh.
     pub async fn backup(&self, request: BackupRequest) -> Result<BackupResponse, Error> {
+        let has_keys = request.recipient.is_some();
         let (state, encrypted_private_keys, ca) = match request.recipient {
             None => (self.log.state(), None, None),
             Some(recipient) => {
@@ -48,7 +49,7 @@ impl Session {
             stores: stores.collect(),
             address_sets: sets.filter(|(_, entries)| !entries.is_empty()).collect(),
             acme_account: state.acme().account().map(|account| account.thumbprint.clone()),
-            private_keys: [].into(),
+            private_keys: if has_keys { self.keys_for_backup(&state)? } else { [].into() },
             ca,
         };
         let behind = "this node has no lease, so the backup may lack the latest changes";

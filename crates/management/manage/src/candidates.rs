@@ -3,6 +3,7 @@
 use control::{Batch, Refusal, State};
 
 use crate::error::Error;
+use crate::files;
 use crate::resources::{check_resolved, parse, prepare, within};
 use crate::session::Session;
 use crate::view::Candidate;
@@ -40,12 +41,15 @@ impl Session {
             return Err(Error::Invalid(why.to_owned()));
         }
         state.authorize_batch(&self.token, &batch)?;
+        let keys = files::clear_keys(&batch.changes);
         let mut warnings = Vec::new();
         for (at, change) in batch.changes.iter_mut().enumerate() {
             let path = format!("changes[{at}].document.");
             let found = prepare(state, change).map_err(|error| within(&path, error))?;
             warnings.extend(found.iter().map(|warning| format!("{path}{warning}")));
         }
+        self.require_keys(&batch.changes, &keys)?;
+        self.deposit_keys(keys).await?;
         let after = state.preview(&batch);
         if let Ok(after) = &after {
             check_resolved(state, after)?;

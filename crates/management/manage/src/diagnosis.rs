@@ -254,7 +254,7 @@ impl fmt::Display for Trouble {
             Trouble::NoCountries { edges, distributions } => write!(
                 f,
                 "viewers of {} have no country on {}, so a geo restriction or a block of \
-                 countries refuses all of them: set http.countries_file there",
+                 countries refuses all of them: run `shoal import countries FILE`",
                 few(distributions),
                 few(edges)
             ),
@@ -389,7 +389,7 @@ fn by_site<'a>(nodes: &[&Figures<'a>]) -> BTreeMap<&'a str, Counts> {
 }
 
 /// The first of `names`, and how many more there are.
-fn few(names: &[String]) -> String {
+pub(crate) fn few(names: &[String]) -> String {
     match names.split_at_checked(NAMED_MAX) {
         Some((named, more @ [_, ..])) => format!("{} and {} more", named.join(", "), more.len()),
         Some((_, [])) | None => names.join(", "),

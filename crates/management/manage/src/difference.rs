@@ -33,10 +33,15 @@ pub fn between(old: &Document, new: &Document) -> Vec<String> {
     };
     if has_new_secrets {
         let origins = |it: &Document| it.as_distribution().map(|site| site.origins.clone());
-        lines.push(match origins(&with_old_secrets) == origins(new) {
-            true => "a password or secret in rules, which is not shown".to_owned(),
-            false => "a value of custom_headers, which is not shown".to_owned(),
-        });
+        let sites = with_old_secrets.as_distribution().zip(new.as_distribution());
+        let what = match origins(&with_old_secrets) == origins(new) {
+            true => "a password or secret in rules",
+            false if sites.is_some_and(|(old, new)| old.accesses().ne(new.accesses())) => {
+                "the key of a bucket"
+            }
+            false => "a value of custom_headers",
+        };
+        lines.push(format!("{what}, which is not shown"));
     }
     lines
 }

@@ -1,14 +1,17 @@
 //! What the management layer needs from the node that it runs on.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use control::{Command, CommandId, State};
 use follow::nodes::Nodes;
 use follow::{Credentials, Denials, Host, Members, Peer, Progressed, Receipt, SubmitError};
 use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
 use model::evidence::Evidence;
 use model::purging::Digest;
 use model::token::SigningSecret;
@@ -107,6 +110,8 @@ pub trait Keys: Send + Sync {
     fn access_secret(&self, _token: Digest) -> Option<SigningSecret> {
         None
     }
+    /// The key of a bucket, if this node has it.
+    fn bucket_key(&self, digest: Digest) -> Option<String>;
     /// Checks a chain against its private key, and returns that in DER.
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error>;
     /// Decodes the key of an ACME external account binding.
@@ -139,6 +144,8 @@ pub trait Process: Send + Sync {
     fn reload(&self) -> BoxFuture<'_, Result<Reloaded, Error>>;
     /// Begins a restart. After an error, the node goes on as before.
     fn restart(&self) -> BoxFuture<'_, Result<(), Error>>;
+    /// Stores a database of countries for other nodes to fetch, unless it is damaged.
+    fn keep_countries(&self, content: Upload) -> BoxFuture<'_, Result<Digest, Error>>;
     /// Checks one part of a cache disk.
     fn verify_disk(&self, disk: u64, part: u64) -> BoxFuture<'_, Result<Verified, Error>>;
     /// The URL under which caches store the response for `path`.
@@ -160,6 +167,9 @@ pub trait Process: Send + Sync {
     /// [`advice::advise`], off the threads that serve viewers.
     fn advise(&self, evidence: Vec<Evidence>) -> BoxFuture<'_, advice::Report>;
 }
+
+/// A file on its way to a node.
+pub type Upload = BoxStream<'static, io::Result<Bytes>>;
 
 /// A node's ports for viewers, and its disk cache.
 #[derive(Clone, Copy, Debug, Default)]

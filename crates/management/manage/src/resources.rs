@@ -17,7 +17,7 @@ use crate::view::{
     self, ChangeQuery, ChangedResource, OutdatedCopies, PlannedChange, Receipt, Resource,
     ResourceChange, Resources, ResourcesReceipt, ResourcesRequest,
 };
-use crate::{difference, dns, manual_guards, purges};
+use crate::{difference, dns, files, manual_guards, purges};
 
 impl Session {
     /// All resources, without their documents.
@@ -161,6 +161,7 @@ impl Session {
         state.authorize_batch(&self.token, &batch)?;
         // `prepare` leaves only their digests.
         let credentials = dns::credentials(&batch.changes);
+        let keys = files::clear_keys(&batch.changes);
         let purged = batch.purges.iter().map(|purge| purge.distribution.clone()).collect();
         let mut result = ResourcesReceipt { purged, ..ResourcesReceipt::default() };
         for (path, change) in paths.iter().zip(&mut batch.changes) {
@@ -172,6 +173,7 @@ impl Session {
             result.warnings.extend(expired.map(|warning| format!("{path}{warning}")));
             result.changes.push(effect(&state, change));
         }
+        self.require_keys(&batch.changes, &keys)?;
         let has_policies = batch.changes.iter().filter_map(Change::document).any(|document| {
             Kind::POLICIES.contains(&document.kind())
                 || document.as_distribution().is_some_and(|one| one.names_policies())
@@ -195,6 +197,7 @@ impl Session {
         if dry_run {
             state.check_quotas(Some(&self.actor()), &Command::Apply(batch))?;
         } else {
+            self.deposit_keys(keys).await?;
             result.receipt = Some(self.commit(batch, options).await?);
             self.deposit_dns_credentials(credentials).await?;
             // A leader of 0.6 adds no purges.

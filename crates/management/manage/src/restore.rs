@@ -12,6 +12,7 @@ use model::resource::{Document, Key, Kind};
 use model::{CertificateOrigin, DefinitionName, Level, Sealed, SecretName};
 
 use crate::error::Error;
+use crate::files::{self, key_in};
 use crate::options::WriteOptions;
 use crate::resources::effect;
 use crate::session::Session;
@@ -57,6 +58,8 @@ impl Session {
                 // It has no effect until the resources are created.
                 self.submit(Command::Owners(assignments), &options.of_part(0)).await?;
             }
+            let keys = files::accesses(&batch.changes).filter_map(|it| key_in(&request.backup, it));
+            self.deposit_keys(keys.collect()).await?;
             result.receipt = Some(self.commit_sealed(sealed, &options).await?);
         }
         Ok(result)
@@ -152,6 +155,16 @@ fn changes(
             {
                 warnings
                     .push(format!("the {key} has no credential in a backup: apply its file again"));
+            }
+            Document::Distribution(site)
+                if site.accesses().any(|it| it.key.is_some() && key_in(backup, it).is_none()) =>
+            {
+                warnings.push(format!("the {key} has no key for its bucket: apply its file again"));
+            }
+            Document::Countries(_) => {
+                let advice = "a backup has no database of countries: run `shoal import countries`";
+                warnings.extend(state.countries().is_none().then(|| advice.to_owned()));
+                continue;
             }
             Document::Acme(_) if lacks_key => {
                 warnings.push("the EAB key for ACME is missing: apply [acme] again".to_owned());

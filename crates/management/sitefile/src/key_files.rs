@@ -1,4 +1,4 @@
-//! The `key_file` of a DNS provider, as name servers and AWS write it. No error quotes it.
+//! The `key_file` of a DNS provider or a bucket, as name servers and AWS write it. No error quotes it.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const AWS_CSV: Format = Format {
     fits: |header, _| column(header, "Access key ID").is_some(),
 };
 
-/// The value of `key` for a provider of this `kind`. A file may also have that value itself.
+/// The value of `key` for a service of this `kind`. A file may also have that value itself.
 pub(super) fn parse(kind: &str, content: &str) -> Result<String, String> {
     let lines = content.lines().map(|it| it.split_once(" #").map_or(it, |it| it.0).trim());
     let is_comment = |line: &str| line.starts_with('#') || line.starts_with("// ");
@@ -33,7 +33,7 @@ pub(super) fn parse(kind: &str, content: &str) -> Result<String, String> {
         ("rfc2136", _) => tsig(content).ok_or_else(|| {
             "expected one key, as `tsig-keygen NAME` or `keymgr -t NAME` prints it".to_owned()
         }),
-        ("route53", _) => aws(content, &lines),
+        ("route53" | "s3", _) => aws(content, &lines),
         _ => Err("has no effect with this kind: remove it".to_owned()),
     }
 }

@@ -1,6 +1,6 @@
 //! Secrets that stand outside a site's file, so that it can be committed: `value_file` or
 //! `value_env` of an origin's custom header becomes its `value`, and likewise for the keys of a
-//! notification or DNS provider. No error quotes a secret.
+//! bucket, a notification or a DNS provider. No error quotes a secret.
 
 use std::borrow::Cow;
 
@@ -22,6 +22,10 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
                     format!("distribution[{at}].origins[{origin_at}].custom_headers[{header_at}]");
                 read_key(header, &table, "value", sources)?;
             }
+            for (_, access) in tables(origin, "access") {
+                let table = format!("distribution[{at}].origins[{origin_at}].access");
+                read_key_file(access, &table, "s3", sources)?;
+            }
         }
     }
     for (at, notification) in tables(root, "notification") {
@@ -33,15 +37,25 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
         let path = format!("dns_provider[{at}]");
         let kind = provider.get("kind").and_then(|it| it.get_ref().as_str()).unwrap_or_default();
         let kind = kind.to_owned();
-        insert(provider, "key_file", "key", &|name| match sources {
-            Sources::Public(_) => sources.secret_file(name),
-            _ => key_files::parse(&kind, &sources.secret_file(name)?),
-        })
-        .map_err(|problem| Unusable { key: format!("{path}.key_file"), problem })?;
-        read_key(provider, &path, "key", sources)?;
+        read_key_file(provider, &path, &kind, sources)?;
         read_key(provider, &path, "token", sources)?;
     }
     Ok(())
+}
+
+/// Sets `key` from `key_env`, or from a `key_file` as the services of this `kind` write them.
+fn read_key_file(
+    table: &mut DeTable<'_>,
+    path: &str,
+    kind: &str,
+    sources: Sources<'_>,
+) -> Result<(), Unusable> {
+    insert(table, "key_file", "key", &|name| match sources {
+        Sources::Public(_) => sources.secret_file(name),
+        _ => key_files::parse(kind, &sources.secret_file(name)?),
+    })
+    .map_err(|problem| Unusable { key: format!("{path}.key_file"), problem })?;
+    read_key(table, path, "key", sources)
 }
 
 /// Sets `key` from `KEY_file` or `KEY_env`, in the table at `path`.
@@ -96,6 +110,9 @@ mod tests {
             provider("kind = 'cloudflare'\ntoken_file = 'none'"),
             site(
                 "origins = { domain_name = 'a', custom_headers = { name = 'A', value_file = 'none' } }",
+            ),
+            site(
+                "origins = { domain_name = 'a', access = { kind = 's3', region = 'eu', key_file = 'none' } }",
             ),
             site("origin = 'a'\nrules.basic_auth.htpasswd_file = 'none'"),
             site("origin = 'a'\nrules.jwt = { secret_file = 'none', algorithm = 'HS256' }"),

@@ -10,6 +10,7 @@ mod authorize;
 mod certificates;
 mod cloudfront;
 mod dns;
+mod files;
 mod events;
 mod functions;
 mod distributions;

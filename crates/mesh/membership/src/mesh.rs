@@ -47,7 +47,7 @@ impl Neighbours {
         let liveness =
             Liveness::new(gossip.name().clone(), echo(view.members().len(), Gossip::INTERVAL));
         let alive = alive(&liveness, &view, &gossip.heard());
-        let mesh = ArcSwap::from_pointee(Mesh { view, alive });
+        let mesh = ArcSwap::from_pointee(Mesh::new(view, alive));
         let changed = watch::Sender::new(());
         Neighbours {
             gossip,
@@ -134,9 +134,15 @@ impl Neighbours {
 
     fn refresh(&self, liveness: &Liveness, view: Arc<View>) {
         let mesh = self.mesh.load();
-        let alive = alive(liveness, &view, &self.gossip.heard());
-        if !Arc::ptr_eq(&mesh.view, &view) || mesh.alive != alive {
-            self.mesh.store(Arc::new(Mesh { view, alive }));
+        let heard = self.gossip.heard();
+        let alive = alive(liveness, &view, &heard);
+        let lacks_of = |member: &Member| match member.name == *self.gossip.name() {
+            true => self.gossip.said().lacks,
+            false => heard.get(&member.name).map(|it| it.facts.lacks.clone()).unwrap_or_default(),
+        };
+        let lacks = view.members().iter().map(lacks_of).collect();
+        if !Arc::ptr_eq(&mesh.view, &view) || mesh.alive != alive || mesh.lacks != lacks {
+            self.mesh.store(Arc::new(Mesh { view, alive, lacks }));
             self.changed.send_replace(());
         }
     }

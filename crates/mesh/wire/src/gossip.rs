@@ -12,7 +12,7 @@ use model::limits::origins::ORIGINS_FAILING_MAX;
 use model::limits::routing::{EDGE_ADDRESSES_MAX, UNREACHED_MAX};
 use model::limits::secrets::CERTIFICATES_LACKING_MAX;
 use model::limits::tunnels::TUNNELS_HELD_MAX;
-use model::{CertificateName, LogPosition, NodeName, PriceClass, Tier};
+use model::{CertificateName, LogPosition, Need, NodeName, PriceClass, Tier};
 use serde::{Deserialize, Serialize};
 
 use crate::regions::PeerRtt;
@@ -162,6 +162,8 @@ impl LogFault {
 /// A lease's age is rounded up to a multiple of this, since every change of a fact costs the whole
 /// mesh a little.
 const LEASE_GRAIN_MS: u128 = 500;
+/// More do not fit into one value.
+const LACKS_MAX: usize = 19;
 
 /// A node's facts about itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -216,6 +218,8 @@ pub struct Facts {
     pub tunnels: Vec<u32>,
     /// The peers that it avoids.
     pub slow_peers: Vec<(NodeName, Slowness)>,
+    /// What sites may need, and it does not have.
+    pub lacks: Vec<Need>,
 }
 
 impl Facts {
@@ -258,6 +262,7 @@ impl Facts {
             ("log", self.log_fault.map_or("", LogFault::as_str).to_owned()),
             ("tunnels", write_tunnels(&self.tunnels)),
             ("slow", slow_peer::write(&self.slow_peers)),
+            ("lacks", self.lacks.iter().take(LACKS_MAX).map(|it| format!("{it} ")).collect()),
         ]
     }
 
@@ -292,6 +297,7 @@ impl Facts {
                 "log" => facts.log_fault = (!value.is_empty()).then(|| LogFault::named(value)),
                 "tunnels" => facts.tunnels = read_tunnels(value),
                 "slow" => facts.slow_peers = slow_peer::read(value),
+                "lacks" => facts.lacks = value.split(' ').filter_map(Need::parse).collect(),
                 "certificate" => facts.certificate_expires = value.parse().ok(),
                 _ => {}
             }
@@ -394,6 +400,7 @@ mod tests {
                 .map(|it| ("node-3".parse().unwrap(), it))
                 .into(),
             tunnels: vec![1, 0xff_ffff],
+            lacks: vec![Need::Countries, Need::NodeKey, Need::Key(7)],
         };
         let pairs = facts.pairs();
         assert_eq!(Facts::read(pairs.iter().map(|(key, value)| (*key, value.as_str()))), facts);

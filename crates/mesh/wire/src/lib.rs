@@ -34,6 +34,7 @@ pub mod tunnel;
 pub mod versioned;
 pub mod images;
 pub mod backup;
+pub mod files;
 pub mod cloudfront;
 pub mod caches;
 pub mod limits;

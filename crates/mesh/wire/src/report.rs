@@ -51,9 +51,9 @@ pub enum Section {
     VersionedFiles,
     /// `https_domains`, of this site.
     HttpsDomains(DistributionName),
-    /// `local_origins` and `lacks_countries`.
+    /// `local_origins`.
     Capabilities,
-    /// `health` and `lacks_countries`, with the counts of these sites in any case.
+    /// `health`, with the counts of these sites in any case.
     Health(Vec<DistributionName>),
     /// `last_problems`.
     LastProblems,
@@ -93,8 +93,6 @@ pub struct NodeReport {
     pub https_domains: Vec<Host>,
     /// The sites for which it has a folder or socket.
     pub local_origins: Vec<String>,
-    /// Whether it is an edge without a countries file.
-    pub lacks_countries: bool,
     /// What a diagnosis needs.
     pub health: NodeHealth,
     /// The problems that it has last found, for the metrics of others.
@@ -205,9 +203,9 @@ mod tests {
         sections.push(r#"{"weather":{"days":3}}"#.into());
         assert!(matches!(GetReport(sections).sections()[..], [Section::Hops(u128::MAX)]));
         let later =
-            codec::encode(&r#"{"weather":"rain","health":{"wind":3},"lacks_countries":true}"#);
+            codec::encode(&r#"{"weather":"rain","health":{"wind":3},"is_copy_on_write":true}"#);
         let Json(report): Json<NodeReport> = codec::decode(&later, later.len()).unwrap();
-        assert!(report.lacks_countries && report.origins.is_empty());
+        assert!(report.is_copy_on_write && report.origins.is_empty());
     }
 
     #[test]

@@ -20,6 +20,7 @@ use machine::Machine;
 use manage::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
 use manage::{Error, Manager, NodeSetup, Ports, Readiness};
 use model::evidence::Evidence;
+use model::purging::Digest;
 use model::{
     Certificate, CertificateOrigin, Host, Level, LogPosition, Member, NodeName, Origin, Path,
     Sealed, SecretName,
@@ -153,8 +154,13 @@ impl manage::Keys for Backend {
         Some(self.services.certifier.keyring.authority()?.to_send())
     }
 
-    fn access_secret(&self, token: model::purging::Digest) -> Option<model::token::SigningSecret> {
+    fn access_secret(&self, token: Digest) -> Option<model::token::SigningSecret> {
         Some(self.services.access_keys.find(|key| key.digest == token)?.secret)
+    }
+
+    fn bucket_key(&self, digest: Digest) -> Option<String> {
+        let keys = self.services.needs.files.keys.lock();
+        keys.get(&digest).map(|key| format!("{}:{}", key.id, key.secret))
     }
 
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {
@@ -187,6 +193,7 @@ impl manage::Process for Backend {
         let (own, _) = facts.entry(self.me.name.clone()).or_default();
         let (samples, violations) = canary.counts();
         own.applied = follow.replica.applied();
+        own.lacks = self.services.needs.lacking();
         own.log_fault = self.group.fault();
         own.votes = role.voter;
         own.leads = role.leads.then_some(role.term);
@@ -223,6 +230,11 @@ impl manage::Process for Backend {
 
     fn restart(&self) -> BoxFuture<'_, Result<(), Error>> {
         self.control.clone().restart().map_err(Error::CheckFailed).boxed()
+    }
+
+    fn keep_countries(&self, content: manage::Upload) -> BoxFuture<'_, Result<Digest, Error>> {
+        let kept = self.services.needs.files.receive(content, crate::countries::check);
+        kept.map_err(|error| unacceptable(format!("body: {error:#}"))).boxed()
     }
 
     fn verify_disk(&self, disk: u64, part: u64) -> BoxFuture<'_, Result<Verified, Error>> {

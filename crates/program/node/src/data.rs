@@ -8,6 +8,7 @@ mod floor;
 pub mod migration;
 pub mod lost_log;
 pub(crate) mod credentials;
+pub(crate) mod mesh_files;
 pub(crate) mod audit_file;
 pub(crate) mod incidents_file;
 

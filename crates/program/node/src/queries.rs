@@ -37,11 +37,13 @@ use crate::cluster::clock::Skew;
 use crate::config::expiring_files::ExpiringFiles;
 use crate::data::credentials::{AccessKey, Credentials};
 use crate::data::incidents_file::IncidentsFile;
+use crate::data::mesh_files::MeshFiles;
 use crate::dns_records::DnsRecords;
 use crate::mesh::peer_drain::PeerDrain;
 use crate::routing::Routing;
 use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
+use crate::serving::needs;
 
 /// What the handlers read.
 pub(crate) struct Sources {
@@ -56,6 +58,7 @@ pub(crate) struct Sources {
     pub(crate) journal: Arc<Journal>,
     pub(crate) history: Arc<HistoryService>,
     pub(crate) incidents: IncidentsFile,
+    pub(crate) files: Arc<MeshFiles>,
     pub(crate) certificate_files: Arc<ExpiringFiles>,
     pub(crate) routing: Routing,
     /// The vault, if this node may export its secrets.
@@ -85,6 +88,7 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     regions::register(&mut handlers, &node);
     rollouts::register(&mut handlers, &node);
     report::register(&mut handlers, &node);
+    needs::register(&mut handlers, &node.files);
     handlers.add(&node.journal, |journal, query: GetEndedOfSites| async move {
         journal.access_logs.traffic().ended(query, Machine.since_1970()).ok_or(QueryError::Busy)
     });

@@ -102,7 +102,6 @@ async fn start(
         journal: services.journal.clone(),
         certificate_files: services.certificate_files.clone(),
         local_origins: services.relay.local_origins.clone(),
-        is_edge: me.tiers.contains(Tier::Edge),
     };
     let control = Control::new(reloader, sockets);
     let closing = CancellationToken::new();

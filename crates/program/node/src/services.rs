@@ -56,6 +56,7 @@ use crate::serving::canary::{Canary, Samples};
 use crate::serving::countries::Atlas;
 use crate::serving::history::HistoryService;
 use crate::serving::journal::Journal;
+use crate::serving::needs::Needs;
 use crate::system::files;
 use journal::journal;
 
@@ -77,6 +78,8 @@ pub(crate) struct Services {
     pub(crate) edge: Arc<Edge>,
     /// Reaches any origin, for the operator and for other nodes. Sites use `World::origins`.
     pub(crate) outbound: Outbound,
+    /// The keys and the database of countries that sites need.
+    pub(crate) needs: Arc<Needs>,
     /// Reaches origins through connectors and other nodes.
     pub(crate) relay: Arc<Relay>,
     /// What it does for other nodes.
@@ -159,10 +162,10 @@ impl Services {
         let canary = Arc::new(canary);
         let nodes = nodes(foundation, &neighbours);
         let relay = Arc::new(relay(config, foundation, &gossip, &neighbours, nodes.clone()));
-        let outbound = origins(config, admin, relay.clone())?;
+        let needs = Needs::new(config, follow.clone(), nodes.clone(), countries.clone())?;
+        let outbound = origins(config, admin, relay.clone(), &needs)?;
         let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
-        let journal =
-            journal(config, &foundation.me, &metrics, &canary, origins.clone(), countries.clone())?;
+        let journal = journal(config, &metrics, &canary, origins.clone(), countries.clone())?;
         let store = Arc::new(cache::store(&config.cache, &foundation.replica)?);
         let outliers = Arc::<serve::Outliers>::default();
         let world = Arc::new(World {
@@ -226,6 +229,7 @@ impl Services {
             world,
             edge,
             outbound,
+            needs,
             relay,
             store,
             metrics,
@@ -266,6 +270,7 @@ impl Services {
             history: self.history.clone(),
             certificate_files: self.certificate_files.clone(),
             incidents: IncidentsFile::open(&config.data_dir),
+            files: self.needs.files.clone(),
             certifier: self.certifier.clone(),
             certificates: self.certificates.clone(),
             papers: foundation.papers.clone(),
@@ -382,14 +387,20 @@ fn dns_records(
 
 /// The way to the origins. Through it, viewers must not reach the port for operators;
 /// that for peers is one of UDP.
-fn origins(config: &Config, admin: SocketAddr, relay: Arc<Relay>) -> anyhow::Result<Outbound> {
+fn origins(
+    config: &Config,
+    admin: SocketAddr,
+    relay: Arc<Relay>,
+    needs: &Needs,
+) -> anyhow::Result<Outbound> {
     let OriginSettings { public_only, client_certificate, .. } = &config.origins;
     let client_certificate = client_certificate.clone().map(WatchedCertificate::read).transpose();
     let client_certificate = client_certificate.context("[origins] client_certificate")?;
     let reach = Reach {
         bounds: Bounds { public_only: *public_only, own_ports: vec![admin] },
         client_certificate: client_certificate.map(|watched| Arc::new(watched) as _),
-        credentials: config.origins.credentials()?,
+        credentials: needs.node_key.clone(),
+        bucket_keys: needs.files.keys.clone(),
         congestion: config.tcp_congestion.clone(),
         relay: Some(relay),
     };

@@ -6,5 +6,6 @@ pub(crate) mod cache;
 pub(crate) mod cache_shares;
 pub mod trial;
 pub(crate) mod journal;
+pub(crate) mod needs;
 pub(crate) mod canary;
 pub(crate) mod history;

@@ -112,7 +112,7 @@ impl Lab {
     fn node(&self, member: &Member, retained_bytes_max: u64) -> Node {
         let facts = Arc::new(Facts::new(&self.desk));
         let alive = self.view.members().iter().map(|_| true).collect();
-        let mesh = Mesh { view: self.view.clone(), alive };
+        let mesh = Mesh::new(self.view.clone(), alive);
         let (mesh, (doubted, oldest_protocol)) = (ArcSwap::from_pointee(mesh), Default::default());
         let roster = Arc::new(Roster { mesh, doubted, oldest_protocol });
         let notes = Arc::new(Notes::default());
@@ -198,7 +198,7 @@ impl Lab {
             Arc::new(View::weighted(LogPosition::ZERO, self.view.members().to_vec(), weights));
         for Node { roster, .. } in self.nodes.values() {
             let alive = roster.mesh.load().alive.clone();
-            roster.mesh.store(Arc::new(Mesh { view: view.clone(), alive }));
+            roster.mesh.store(Arc::new(Mesh::new(view.clone(), alive)));
         }
     }
 

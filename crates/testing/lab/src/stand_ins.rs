@@ -319,7 +319,7 @@ impl Roster {
         let seat = mesh.view.seat_of(name).expect("only members are asked");
         let mut alive = mesh.alive.clone();
         alive[seat.index()] = is_alive;
-        self.mesh.store(Arc::new(Mesh { view: mesh.view.clone(), alive }));
+        self.mesh.store(Arc::new(Mesh::new(mesh.view.clone(), alive)));
     }
 }
 

@@ -102,7 +102,7 @@ impl FakeGossip {
         self.beliefs()[node].fill(Belief::default());
         self.beliefs()[node][node].seen_at = Some(self.setting.now());
         let view = Arc::new(View::build(LogPosition::ZERO, []));
-        let mesh = ArcSwap::from_pointee(Mesh { view, alive: Box::default() });
+        let mesh = ArcSwap::from_pointee(Mesh::new(view, Box::default()));
         let neighbours = Arc::new(FakeNeighbours { gossip: self.clone(), node, replica, mesh });
         neighbours.refresh();
         let seen = Seen { owner, group, neighbours: Arc::downgrade(&neighbours) };
@@ -201,7 +201,7 @@ impl FakeNeighbours {
         let alive: Box<[bool]> = view.members().iter().map(is_alive).collect();
         let mesh = self.mesh.load();
         if !Arc::ptr_eq(&mesh.view, &view) || mesh.alive != alive {
-            self.mesh.store(Arc::new(Mesh { view, alive }));
+            self.mesh.store(Arc::new(Mesh::new(view, alive)));
         }
     }
 }

@@ -34,6 +34,8 @@ pub fn new_key(document: &Document) -> Option<&'static str> {
         || matches!(document, Document::CachePolicy(named) if named.policy().share_if_public);
     let keys = [
         (shares, "share_if_public"),
+        (matches!(document, Document::Countries(_)), "countries"),
+        (site.is_some_and(|it| it.accesses().any(|it| it.key.is_some())), "access.key"),
         (site.is_some_and(|it| it.signature_in_path), "signature_in_path"),
         (in_response_rule(|it| it.redirect_target), "redirect_target"),
         (in_behavior(|it| it.serve_stale_on_error), "serve_stale_on_error"),

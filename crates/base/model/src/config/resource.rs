@@ -32,7 +32,7 @@ use crate::limits::routing::DNS_PROVIDERS_MAX;
 use crate::limits::rules::{ADDRESS_SETS_MAX, REDIRECT_LISTS_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
 use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
-use crate::mesh_settings::MeshSettings;
+use crate::mesh_settings::{CountriesFile, MeshSettings};
 use crate::misfit::Misfit;
 use crate::name::{DistributionName, Invalid};
 use crate::notification::Notification;
@@ -166,6 +166,8 @@ kinds! {
         "notification" "notifications" "notification" NOTIFICATIONS_MAX,
     DnsProvider(DnsProvider, DefinitionName)
         "dns_provider" "dns_providers" "DNS provider" DNS_PROVIDERS_MAX,
+    Countries(CountriesFile, DefinitionName)
+        "countries" "countries" "database of countries" 1,
 }
 
 impl Kind {
@@ -173,7 +175,7 @@ impl Kind {
     /// compiled, filled or sealed by commands of their own.
     pub fn is_declarative(self) -> bool {
         !matches!(self, Kind::Function | Kind::Store | Kind::Certificate | Kind::Acme)
-            && self != Kind::OriginAccessControl
+            && !matches!(self, Kind::OriginAccessControl | Kind::Countries)
             && !self.controls_access()
     }
 
@@ -262,7 +264,7 @@ impl Document {
     }
 
     /// Replaces placeholders by the secrets in `known`, the present document of this resource. The
-    /// credential of a DNS provider becomes its digest.
+    /// credential of a DNS provider and the keys of buckets become their digests.
     pub fn complete_from(&mut self, known: Option<&Document>) -> Result<(), Misfit> {
         if let Document::Notification(notification) = self {
             return Arc::make_mut(notification)
@@ -274,7 +276,10 @@ impl Document {
         }
         let Document::Distribution(distribution) = self else { return Ok(()) };
         let known = known.and_then(Document::as_distribution);
-        Arc::make_mut(distribution).complete_from(known.map(Arc::as_ref))
+        let site = Arc::make_mut(distribution);
+        site.complete_from(known.map(Arc::as_ref))?;
+        site.hide_keys(|access| access.key_problem().is_none());
+        Ok(())
     }
 }
 

@@ -156,10 +156,17 @@ impl Default for Purging {
 }
 
 /// A SHA-256 digest, written in hex.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[serde(try_from = "String", into = "String")]
 pub struct Digest(pub [u8; 32]);
+
+impl Digest {
+    /// That of a file which nodes fetch from each other, by BLAKE3.
+    pub fn of_file(content: &[u8]) -> Digest {
+        Digest(blake3::hash(content).into())
+    }
+}
 
 impl TryFrom<String> for Digest {
     type Error = crate::Invalid;

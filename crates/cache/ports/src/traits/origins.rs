@@ -72,6 +72,9 @@ pub enum OriginError {
     /// There was no TLS connection for the host that a viewer asked for, who may have made it up.
     #[error("the origin cannot be reached by this name: {0}")]
     Misnamed(String),
+    /// This node lacks the key that requests to the origin are signed with.
+    #[error("the request cannot be signed: {0}")]
+    NoKey(String),
     /// There was no head in time.
     #[error("the origin timed out: {0}")]
     TimedOut(String),

@@ -250,6 +250,7 @@ fn fails_over(group: &OriginGroup, answered: &Answered) -> bool {
             | OriginError::Unusable(_)
             | OriginError::Unconnected(_)
             | OriginError::Misnamed(_)
+            | OriginError::NoKey(_)
             | OriginError::Avoided(_)
             | OriginError::Overloaded
             | OriginError::NotEntitled,

@@ -1,4 +1,4 @@
-//! What the node's AWS key may sign: requests for the buckets and prefixes of a distribution's own
+//! What an AWS key may sign: requests for the buckets and prefixes of a distribution's own
 //! origins with `access`. Only a token for the whole mesh can set those, while a site's token can
 //! change functions, policies and rules. So the request is checked as it is about to be signed.
 //!
@@ -157,7 +157,7 @@ fn grants(
     let port = |origin: &Origin| if request.tls { origin.https_port } else { origin.http_port };
     let headers = origin.custom_headers.iter();
     let mut signed = headers.filter(|it| it.name.as_header().as_str().starts_with(AMZ_PREFIX));
-    granted.access.is_some()
+    granted.access.as_ref().zip(origin.access.as_ref()).is_some_and(|(a, b)| a.key == b.key)
         && granted.domain_name == origin.domain_name
         && port(granted) == port(origin)
         && granted.host_for(requested) == request.host

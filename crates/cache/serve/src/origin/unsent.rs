@@ -26,6 +26,7 @@ pub(crate) fn was_not_sent(error: &OriginError) -> bool {
         OriginError::Unreachable(_)
             | OriginError::Unconnected(_)
             | OriginError::Misnamed(_)
+            | OriginError::NoKey(_)
             | OriginError::Avoided(_)
             | OriginError::NotEntitled
     )

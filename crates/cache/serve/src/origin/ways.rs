@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::join;
 use model::limits::origins::REPLAY_BYTES_MAX;
 use model::origin::ShieldChoice;
-use model::{CacheKey, NodeName, Origin, Path};
+use model::{CacheKey, Need, NodeName, Origin, Path};
 use ports::resolved::Resolved;
 use ports::{Host, Peers, authenticates_connection};
 use wire::origins::{Endpoint, GetOriginRtt, OriginAddress};
@@ -69,7 +69,8 @@ pub(super) fn choose(
     let may_be_faster = ways.has_relay() && may_relay_for(origin) && is_short(origin, outgoing);
     let request = PassedRequest {
         is_read: outgoing.may_be_repeated(),
-        needs_shield: (!has_share || names_shields(shielded)) && !logins.has(viewer(), now),
+        needs_shield: (!has_share || names_shields(shielded) || lacks_key(world, origin))
+            && !logins.has(viewer(), now),
         paths: may_be_faster.then(|| group_of(path)),
         via: &origin.via,
     };
@@ -104,6 +105,13 @@ pub(super) fn choose(
 /// Whether the site wants passed reads to reach `origin` from its shields.
 pub(crate) fn names_shields(origin: &Origin) -> bool {
     matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto)) && !origin.direct
+}
+
+fn lacks_key(world: &World, origin: &Origin) -> bool {
+    origin.access.as_ref().is_some_and(|access| {
+        let mesh = world.members.mesh();
+        mesh.view.seat_of(&world.name).is_some_and(|me| mesh.lacks(me, Need::of(access)))
+    })
 }
 
 /// The hash of the first segment and the extension of `path`. Files at the top only differ by the latter.

@@ -56,13 +56,13 @@ pub(super) fn origin_of(world: &World, entry: &Entry) -> Option<Origin> {
 
 /// The mesh as it will be when the drained nodes have stopped.
 fn without_drained(world: &World) -> Mesh {
-    let Mesh { view, alive } = &**world.members.mesh();
+    let Mesh { view, alive, lacks } = &**world.members.mesh();
     let stays = view
         .members()
         .iter()
         .zip(alive)
         .map(|(it, is_alive)| *is_alive && !view.is_drained(&it.name));
-    Mesh { view: view.clone(), alive: stays.collect() }
+    Mesh { view: view.clone(), alive: stays.collect(), lacks: lacks.clone() }
 }
 
 fn names(mesh: &Mesh, seats: impl Iterator<Item = Seat>) -> Vec<NodeName> {

@@ -158,7 +158,7 @@ impl Searches {
 }
 
 /// A hash of all that decides about owners. Edges do not.
-fn digest(Mesh { view, alive }: &Mesh) -> u64 {
+fn digest(Mesh { view, alive, .. }: &Mesh) -> u64 {
     let mut hasher = DefaultHasher::new();
     for (it, is_alive) in view.members().iter().zip(alive).filter(|(it, _)| it.tiers.may_vote()) {
         let weight = (it.capacity, view.weights().sizes.get(&it.name), view.is_drained(&it.name));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::Method;
 use lab::{Ask, Lab, Reply, attributes};
 use model::behavior::Methods;
-use model::origin::{AccessKind, Credentials, OriginAccess};
+use model::origin::OriginAccess;
 use model::{Distribution, Origin, OriginGroup};
 use policy::Scheme;
 use policy::function::ChosenOrigin;
@@ -19,8 +19,7 @@ fn signed_origin_allows_only_get_and_head_unless_methods_are_listed() {
     let lab = Lab::three_tiers();
     lab.origin.on("/a", Reply::new("cache-control:no-store", "done"));
     let add_origins = |shop: &mut Distribution| {
-        let (kind, region, credentials) = (AccessKind::S3, "eu".into(), Credentials::Env);
-        let access = Some(OriginAccess { kind, region, credentials, plus: None });
+        let access = Some(OriginAccess::by_node("eu"));
         let plain = Origin { id: "plain".into(), ..shop.origins[0].clone() };
         shop.origins.extend([Origin { id: "bucket".into(), access, ..plain.clone() }, plain]);
         let members = vec!["plain".into(), "bucket".into()];

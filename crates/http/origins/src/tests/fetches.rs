@@ -426,10 +426,9 @@ async fn a_closed_connection_is_not_used_again() {
 
 #[tokio::test]
 async fn signed_request_has_no_x_forwarded_host() {
-    use model::origin::{AccessKind, Credentials, OriginAccess};
+    use model::origin::OriginAccess;
     let (mut stage, mut told) = listening("\r\n\r\n").await;
-    let (kind, region, credentials) = (AccessKind::S3, "eu".into(), Credentials::Env);
-    stage.origin.access = Some(OriginAccess { kind, region, credentials, plus: None });
+    stage.origin.access = Some(OriginAccess::by_node("eu"));
     let key = AccessKey { id: "id".into(), secret: "secret".into(), session_token: None };
     for forwarded_host in [Authority::parse("files.example").ok(), None] {
         let credentials = text::aws::AwsCredentials::fixed(key.clone());

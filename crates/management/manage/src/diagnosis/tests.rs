@@ -189,7 +189,7 @@ fn refusals_that_follow_from_another_trouble_are_not_named() {
     assert_eq!(
         of_lone_node(&refusals(403, "ClientGeoBlocked", 99, 99), &[], &setup),
         ["viewers of shop have no country on n, so a geo restriction or a block of countries \
-          refuses all of them: set http.countries_file there"]
+          refuses all of them: run `shoal import countries FILE`"]
     );
 }
 

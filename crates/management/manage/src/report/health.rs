@@ -82,8 +82,7 @@ impl Session {
         }));
         let answered = || reports.iter().filter_map(|(name, it)| Some((name, it.as_ref().ok()?)));
         let healths = Vec::from_iter(answered().map(|(name, it)| (name, &it.health)));
-        let lacking = answered().filter(|(_, it)| it.lacks_countries);
-        let mut setup = self.setup(lacking.map(|(name, _)| name.to_string()).collect());
+        let mut setup = self.setup();
         setup.origins = origin_details(&state, &healths);
         setup.sites = site_setups(&state, &nodes);
         setup.rollbacks = rollbacks(&state);
@@ -91,6 +90,7 @@ impl Session {
             self.lost_quorum().into_iter().chain(self.lost_leases()).chain(self.log_faults());
         setup.causes = of_log
             .chain(problems::key_errors(&own, &healths))
+            .chain(self.missing_keys())
             .chain(problems::overloads(&healths))
             .collect();
         setup.warnings = [
@@ -132,7 +132,7 @@ impl Session {
     }
 
     /// What the log says about certificates and geo restrictions.
-    fn setup(&self, edges_without_countries: Vec<String>) -> Setup {
+    fn setup(&self) -> Setup {
         let state = self.state();
         let certificates = self.certificates().into_iter();
         let certificates = certificates.filter_map(|status| {
@@ -143,7 +143,7 @@ impl Session {
         Setup {
             certificates: certificates.collect(),
             geo_restricted: restricted.map(|one| one.name.to_string()).collect(),
-            edges_without_countries,
+            edges_without_countries: self.nodes_without(model::Need::Countries),
             slow_nodes: self.slow_nodes(),
             ..Setup::default()
         }

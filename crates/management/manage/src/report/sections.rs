@@ -45,7 +45,6 @@ impl Session {
             // These are about the node alone.
             refetched: _,
             is_copy_on_write: _,
-            lacks_countries: _,
             // The request has named the caller's URL, sites or trace.
             eviction: _,
             timeline: _,

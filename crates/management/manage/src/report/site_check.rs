@@ -2,10 +2,12 @@
 
 use std::net::IpAddr;
 
+use follow::Peer;
 use follow::join_all;
 use futures_util::future::join;
 use model::resource::{Document, Key};
 use model::{Authority, Host, Origin, Tier, sort};
+use model::{Need, protocol};
 use wire::report::Section;
 
 use crate::error::{Error, check_range};
@@ -37,13 +39,13 @@ impl Session {
                 sites: report.map(|it| it.local_origins.clone()),
             }
         });
-        let is_edge = |name: &_| state.member(name).is_some_and(|it| it.tiers.contains(Tier::Edge));
-        let edges_that = |lacks: bool| {
-            let found = reports.iter().filter(|(name, report)| {
-                is_edge(name) && report.as_ref().is_ok_and(|it| it.lacks_countries == lacks)
-            });
-            found.map(|(name, _)| name.to_string()).collect()
-        };
+        let edges_without_countries = self.nodes_without(Need::Countries);
+        // Nodes of the last release do not say.
+        let says = |it: &Peer| it.protocol.is_some_and(protocol::has::<8>);
+        let edges = self.members.peers().into_iter();
+        let edges = edges.filter(|it| it.alive && it.tiers.contains(Tier::Edge) && says(it));
+        let mut edges_with_countries = Vec::from_iter(edges.map(|it| it.name.to_string()));
+        edges_with_countries.retain(|name| !edges_without_countries.contains(name));
         let names = self
             .members
             .peers()
@@ -54,8 +56,8 @@ impl Session {
             local_origins: local_origins.collect(),
             has_certificate_authority: self.state().resource(&Key::acme()).is_some(),
             edges_without_https,
-            edges_with_countries: edges_that(false),
-            edges_without_countries: edges_that(true),
+            edges_with_countries,
+            edges_without_countries,
         }
     }
 

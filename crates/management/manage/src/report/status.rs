@@ -99,6 +99,7 @@ fn describe(member: &Member, alive: bool, said: &Facts, head: u64, lease: Durati
         certificate_expires: said.certificate_expires,
         incompatible: None,
         draining: false,
+        lacks: said.lacks.iter().map(ToString::to_string).collect(),
         log_fault: said.log_fault.map(|fault| fault.as_str().to_owned()),
     }
 }

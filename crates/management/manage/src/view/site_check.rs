@@ -94,7 +94,7 @@ impl Capabilities {
         let without = self.edges_without_countries.join(", ");
         (!without.is_empty()).then(|| {
             format!(
-                "viewers have no country on {without}: set http.countries_file there, as on {with}"
+                "viewers have no country on {without}, unlike on {with}: run `shoal import countries FILE`"
             )
         })
     }
@@ -118,7 +118,7 @@ impl Capabilities {
         }
         if site.needs_countries() && !self.edges_without_countries.is_empty() {
             found.push(format!(
-                "uses countries, but viewers have none on {}: set http.countries_file there",
+                "uses countries, but viewers have none on {}: run `shoal import countries FILE`",
                 self.edges_without_countries.join(", ")
             ));
         }

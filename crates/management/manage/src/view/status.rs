@@ -152,6 +152,10 @@ pub struct NodeStatus {
     pub incompatible: Option<String>,
     /// When its certificate expires, in seconds since 1970.
     pub certificate_expires: Option<u64>,
+    /// What sites may need, and it does not have: `countries`, `node-key`, or `key-` and the
+    /// beginning of the digest of a bucket's key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lacks: Vec<String>,
     /// Whether no new viewers are sent to it.
     #[serde(default)]
     pub draining: bool,

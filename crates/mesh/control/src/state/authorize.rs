@@ -191,7 +191,7 @@ impl State {
                 Kind::Certificate => self.may_write_certificate(token, &key, given),
                 // Its records are signed with the nodes' key.
                 Kind::RealTimeLogConfig => false,
-                Kind::Notification | Kind::DnsProvider => false,
+                Kind::Notification | Kind::DnsProvider | Kind::Countries => false,
                 Kind::AddressSet if key == Key::blocked() => false,
                 _ if given.is_some() && after.contains(&key) && !before.contains(&key) => {
                     is_new(&key).then_some(true).ok_or_else(|| Denial::NameTaken(key.clone()))?

@@ -79,6 +79,15 @@ impl Change {
         Ok(Change { body: serde_json::to_vec(body)?.into(), identity, ..self })
     }
 
+    /// Adds a body that is a file.
+    pub(crate) fn bytes(self, body: Bytes) -> Change {
+        Change {
+            identity: Identity(blake3::keyed_hash(self.identity.0.as_bytes(), &body)),
+            body,
+            ..self
+        }
+    }
+
     /// For a body that depends on what the mesh has, and so may differ in a retry.
     pub(crate) fn identified_by(self, identity: Identity) -> Change {
         Change { identity, ..self }

@@ -207,6 +207,7 @@ async fn apply(
         completed.with_context(|| {
             format!("{}: {}", files.source_of(&Key::from(&site.name)), site.name)
         })?;
+        present::hide_known_keys(site, stored, &status);
     }
     inherited::check_policies(&sites, &expansions, &definitions, &globals.admin).await?;
     let closed = inherited::closed_paths(&sites, &expansions, &present);

@@ -67,7 +67,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     if let Some(keys) = encrypted_private_keys {
         let keys = identity.open(&BASE64_STANDARD.decode(keys)?);
         let keys = keys.map_err(|_| anyhow!("the private keys from the edge cannot be opened"))?;
-        backup.private_keys = serde_json::from_slice(&keys)?;
+        backup.private_keys.append(&mut serde_json::from_slice(&keys)?);
     }
     output::progress("encrypting");
     let content = encrypted::with_passphrase(&passphrase, &serde_json::to_vec(&backup)?);

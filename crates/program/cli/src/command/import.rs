@@ -1,5 +1,5 @@
-//! `shoal import`: gives the mesh a certificate with its private key, which all edges then serve;
-//! or turns CloudFront's configuration into a site file.
+//! `shoal import`: gives the mesh a certificate with its private key, which all edges then serve,
+//! or a database of countries; or turns CloudFront's configuration into a site file.
 
 mod exports;
 
@@ -30,7 +30,7 @@ Examples:
   shoal import certificate shop --chain fullchain.pem --key privkey.pem
   shoal get certificates                               which edges serve it, and its expiry";
 
-/// Import a certificate for HTTPS, or distributions from CloudFront.
+/// Import a certificate for HTTPS, a database of countries, or distributions from CloudFront.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -56,6 +56,13 @@ enum What {
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
+    /// Import the database in which all edges look up the countries of viewers, or replace it.
+    ///
+    /// Nodes fetch it from each other. A node with http.countries_file keeps using its own.
+    Countries {
+        /// A MaxMind database (.mmdb) of countries or cities, or a table of prefixes.
+        file: PathBuf,
+    },
     Cloudfront(exports::Arguments),
 }
 
@@ -63,6 +70,7 @@ enum What {
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let (name, chain, key) = match arguments.what {
         What::Certificate { name, chain, key } => (name, chain, key),
+        What::Countries { file } => return countries(&file, &arguments.retry, globals).await,
         What::Cloudfront(arguments) => return exports::run(&arguments, globals),
     };
     let mut writer = arguments.retry.writer(&globals.admin);
@@ -70,6 +78,17 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let certificate = delivered(globals, &name).await.map_err(|error| writer.failed(error))?;
     let receipt = CertificateReceipt { certificate: Some(certificate.clone()), receipt };
     globals.show(&receipt, || text(&certificate))
+}
+
+async fn countries(file: &Path, retry: &Retry, globals: &Globals) -> anyhow::Result<()> {
+    output::progress(format!("checking {}", file.display()));
+    let checked = node::countries::check(file);
+    output::progress("");
+    checked.with_context(|| file.display().to_string())?;
+    let content = std::fs::read(file).with_context(|| file.display().to_string())?;
+    let change = Change::new(Method::PUT, "/v1/countries").bytes(content.into());
+    let receipt = retry.writer(&globals.admin).send(&change).await?.receipt()?;
+    globals.show(&receipt, || "imported the database of countries: all edges fetch it now")
 }
 
 /// The log remembers a refusal under its id, so each attempt is a change of its own. A retry of the

@@ -87,8 +87,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     }
     if let Ok(has) = globals.admin.get::<Capabilities>("/v1/capabilities", DEADLINE).await
         && !has.edges_with_countries.is_empty()
+        && globals
+            .admin
+            .get::<serde_json::Value>("/v1/resources/countries/default", DEADLINE)
+            .await
+            .is_err()
     {
-        output::note("The mesh uses a file of countries: set http.countries_file there too.");
+        output::note("Edges have files of countries: `shoal import countries` gives it one too.");
     }
     if let Ok(status) = globals.admin.get("/v1/status", DEADLINE).await {
         single_voter(&status, &invite, tiers).into_iter().for_each(output::note);

@@ -251,7 +251,7 @@ fn node_arguments(arguments: &Arguments, globals: &Globals) -> run_node::Argumen
 async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<setup::Setup> {
     let Arguments { origin, join, region, data_dir, restore, .. } = arguments;
     if let Some(token) = join.as_ref().filter(|_| !restart::has_happened()) {
-        let config = || preflight::config(node_arguments(arguments, globals));
+        let config = || preflight::config(node_arguments(arguments, globals), data_dir);
         return setup::join(data_dir, &setup::read_token(token)?, region.clone(), config).await;
     }
     if setup::known(data_dir)?.is_some() {

@@ -82,7 +82,7 @@ async fn troubles(globals: &Globals) -> String {
         tokio::join!(traffic, super::tunnel::summary(globals), super::dns::summary(globals), has);
     let Ok(Traffic { troubles, .. }) = traffic else { return String::new() };
     // With a site that needs countries, it is one of the problems.
-    let is_problem = troubles.iter().any(|it| it.what.contains("http.countries_file"));
+    let is_problem = troubles.iter().any(|it| it.what.contains("shoal import countries"));
     let countries = has.ok().filter(|_| !is_problem).and_then(|it| it.countries_warning());
     let countries = countries.map(|it| it + "\n").unwrap_or_default();
     top::sentences(&troubles, Machine.since_1970()) + &countries + &tunnels + &dns

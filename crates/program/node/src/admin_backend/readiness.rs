@@ -37,6 +37,9 @@ pub(super) fn of(node: &Backend) -> Readiness {
     if fault.is_none() && follow.valid_until().is_none() && waited < FIRST_LEASE {
         return waiting("waiting for its first lease");
     }
+    if fault.is_none() && node.services.needs.is_starting() {
+        return waiting("fetching the keys of buckets and the database of countries");
+    }
     if node.first_site.is_pending() && state.distributions().next().is_none() {
         return waiting(FirstSite::REASON);
     }

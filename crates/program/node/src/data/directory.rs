@@ -15,7 +15,7 @@ const FILE: &str = "instance";
 pub const MOVED: &str = "moved";
 
 /// All that nodes and `shoal serve` keep in a data directory.
-const ENTRIES: [&str; 27] = [
+const ENTRIES: [&str; 28] = [
     ".shoal-data",
     ".writable",
     "access-keys",
@@ -34,6 +34,7 @@ const ENTRIES: [&str; 27] = [
     "logs",
     "lost",
     "member.toml",
+    "mesh-files",
     MOVED,
     "new.key",
     "node.toml",

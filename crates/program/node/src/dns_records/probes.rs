@@ -13,7 +13,7 @@ use http::header::CACHE_CONTROL;
 use http_client::Call;
 use membership::Gossip;
 use model::dns_provider::DnsProvider;
-use model::{CacheKey, Distribution, Host, Member, NodeName, PriceClass, Tier};
+use model::{CacheKey, Distribution, Host, Member, Need, NodeName, PriceClass, Tier};
 use placement::routing::{AddressHealth, EdgeSurvey, is_unreached, watchers};
 use ports::Members;
 use tokio::time::timeout;
@@ -38,6 +38,8 @@ pub(super) struct Edge {
     has_other_port: bool,
     price_class: PriceClass,
     addresses: Vec<IpAddr>,
+    /// What it is expected to have, and lacks.
+    lacks: Vec<Need>,
 }
 
 /// The results of the last round.
@@ -64,6 +66,12 @@ pub(super) fn edges(records: &DnsRecords, state: &State) -> Vec<Edge> {
             is_alive: mesh.lives(&member.name),
             is_draining: state.draining_since(&member.name).is_some(),
             has_other_port: http_port.is_some() && own_port.is_some() && own_port != http_port,
+            lacks: Vec::from_iter(
+                said.iter()
+                    .flat_map(|it| &it.lacks)
+                    .copied()
+                    .filter(|it| it.applies_to(member.tiers)),
+            ),
             price_class: front.map_or(PriceClass::Class100, |it| it.price_class),
             addresses: front
                 .iter()
@@ -208,14 +216,24 @@ impl Probes {
         let needs_tls = site.viewer_certificate.is_some_and(|it| it.certificate.is_some())
             || edges.iter().any(|edge| has_certificate(edge) == Some(true));
         let is_allowed = |address: &IpAddr| provider.private_addresses || is_public(*address);
+        let needs = Vec::from_iter(site.needs());
+        let unmet = |edge: &Edge| edge.lacks.iter().find(|it| needs.contains(it)).copied();
+        // If all lack something, no answer would be worse than their errors.
+        let is_any_able =
+            edges.iter().any(|it| it.is_alive && !it.is_draining && unmet(it).is_none());
         let (mut survey, mut notes) = (EdgeSurvey::default(), Vec::new());
         for edge in edges {
             let reached = |address: &IpAddr| self.reached.get(&(edge.name.clone(), *address));
             let is_in_class = edge.price_class <= site.price_class;
+            let unmet = unmet(edge).filter(|_| is_any_able);
             for address in &edge.addresses {
                 let (health, why) = match (reached(address), has_certificate(edge)) {
                     _ if edge.is_draining => (AddressHealth::Excluded, "is drained"),
                     _ if !is_in_class => (AddressHealth::Excluded, ""),
+                    _ if unmet == Some(Need::Countries) => {
+                        (AddressHealth::Excluded, "has no database of countries")
+                    }
+                    _ if unmet.is_some() => (AddressHealth::Excluded, "has no key for the bucket"),
                     _ if !is_allowed(address) => (
                         AddressHealth::Excluded,
                         "is private: set http.advertise on the node, or private_addresses",
@@ -246,6 +264,7 @@ impl Probes {
             // This node may never have heard of a dead edge's addresses.
             if is_in_class
                 && !edge.is_draining
+                && unmet.is_none()
                 && (edge.addresses.is_empty() || allowed.peek().is_some())
             {
                 let is_unreached = allowed.peek().is_some()

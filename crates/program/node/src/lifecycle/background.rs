@@ -78,6 +78,7 @@ pub(crate) fn start(
     endless(allocator::watch(config.cache.memory_plan()).boxed());
     endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
     endless(services.history.clone().run().boxed());
+    endless(services.needs.clone().keep().boxed());
     endless(sweep(services.edge.clone()).boxed());
     endless(sweep_disks(world.clone(), services.store.clone()).boxed());
     for secret in services.voter_secrets() {
@@ -160,11 +161,13 @@ fn counted(
     let (follow, vault) = (services.follow.clone(), services.vault.clone());
     let certificate_wait = services.certificate_wait.clone();
     let connectors = services.relay.connectors.clone();
+    let needs = services.needs.clone();
     let private_address = foundation.private_address;
     move |facts| {
         facts.private = private_address;
         facts.slow_peers = world.outliers.ejected();
         facts.tunnels = connectors.marks();
+        facts.lacks = needs.lacking();
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
         facts.rtts = rtts.load().to_vec();
         facts.has_lan_timings = has_lan_timings;

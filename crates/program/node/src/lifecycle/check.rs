@@ -35,7 +35,7 @@ impl Files {
         config.origins.credentials()?;
         let certificates = config.https.map(|_| config.certificates.clone()).unwrap_or_default();
         Ok(Files {
-            countries: Atlas::read(config.countries_file.as_deref())?,
+            countries: Atlas::of_node(config)?,
             admin_token,
             certificates: CertificateFiles::read(certificates, Machine.wall())?,
         })

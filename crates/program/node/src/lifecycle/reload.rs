@@ -3,7 +3,6 @@
 //! Everything that can fail comes first, so a mistake changes nothing.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use manage::view::Reloaded;
 use parking_lot::Mutex;
@@ -45,7 +44,6 @@ pub(crate) struct Reloader {
     pub(crate) journal: Arc<Journal>,
     pub(crate) certificate_files: Arc<crate::config::expiring_files::ExpiringFiles>,
     pub(crate) local_origins: Arc<LocalOrigins>,
-    pub(crate) is_edge: bool,
 }
 
 impl Reloader {
@@ -70,8 +68,6 @@ impl Reloader {
         self.certificate_files.reload(config);
         self.local_origins.replace(&config.local_origins);
         self.countries.replace(&files.countries);
-        let lacks_countries = self.is_edge && config.countries_file.is_none();
-        self.journal.lacks_countries.store(lacks_countries, Ordering::Relaxed);
         if let (Some(_), Some(tracing)) = (&self.started.tracing, &config.tracing) {
             self.journal.set_traced(tracing.share);
         }

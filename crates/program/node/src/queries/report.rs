@@ -1,7 +1,6 @@
 //! Fills the sections of this node's report.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flow::Light;
@@ -30,7 +29,6 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         for section in query.sections() {
             fill(&node, section, &mut report).await;
         }
-        report.lacks_countries = node.journal.lacks_countries.load(Ordering::Relaxed);
         Ok(Json(report))
     });
     handlers.add(node, |node, GetFigures { minutes, by }| async move {

@@ -152,13 +152,20 @@ impl Guide {
     }
 
     /// Finds the edges for a viewer.
-    pub(super) fn lead(&self, viewer: IpAddr, class: PriceClass, family: Family) -> Guided {
+    pub(super) fn lead(&self, viewer: IpAddr, site: &Distribution, family: Family) -> Guided {
+        let class = site.price_class;
         let (fleet, known) = (self.learned.fleet.load_full(), self.learned.known.load());
         let network = Network::of(viewer);
         let found = self.atlas.place(viewer);
         let about =
             Viewer { network, place: found.map(|(place, _)| place), known: known.of(network) };
-        let ranked = fleet.rank(class, family, about);
+        let mut ranked = fleet.rank(class, family, about);
+        let needs = Vec::from_iter(site.needs());
+        let mesh = self.neighbours.mesh();
+        let is_able = |it: &Ranked| mesh.can_serve(&fleet.edges[it.edge].name, &needs);
+        if ranked.iter().any(is_able) {
+            ranked.retain(is_able);
+        }
         let minute = Machine.now().since(model::Moment::START).as_secs() / 60;
         let last = self.last.told(network, class, minute);
         let choice = fleet.choose(&ranked, about, last, rand::random());
@@ -185,9 +192,9 @@ impl Guide {
         let found = found.ok_or_else(|| format!("no site is called {distribution}"))?;
         let Distribution { price_class, .. } = **found;
         let family = if viewer.to_canonical().is_ipv4() { Family::V4 } else { Family::V6 };
-        let mut guided = self.lead(viewer, price_class, family);
+        let mut guided = self.lead(viewer, found, family);
         if guided.ranked.is_empty() && family == Family::V6 {
-            guided = self.lead(viewer, price_class, Family::V4);
+            guided = self.lead(viewer, found, Family::V4);
         }
         let stop = |one: &Ranked| stop(&guided, one, price_class);
         Ok(Route {

@@ -35,7 +35,7 @@ impl Sites for Names {
             Wanted::Protocols => return Some(self.https(&state, distribution, &host)),
             Wanted::Nothing => return Some(Told::default()),
         };
-        let guided = self.guide.lead(viewer, distribution.price_class, family);
+        let guided = self.guide.lead(viewer, distribution, family);
         let chosen = guided.choice.into_iter();
         let chosen = chosen.flat_map(|choice| std::iter::once(choice.first).chain(choice.second));
         let addresses = chosen.flat_map(|at| guided.fleet.edges[at].addresses_in(family));

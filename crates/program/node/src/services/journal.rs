@@ -5,8 +5,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use machine::Machine;
+use model::RealTimeLogConfig;
 use model::evidence::Room;
-use model::{Member, RealTimeLogConfig, Tier};
 use ports::Account;
 use telemetry::{Streams, Traces};
 
@@ -18,7 +18,6 @@ use crate::serving::journal::Journal;
 /// Counts requests, and writes them down or has them sent through `origins`.
 pub(super) fn journal(
     config: &Config,
-    me: &Member,
     metrics: &Arc<telemetry::Metrics>,
     canary: &Arc<Canary>,
     origins: Arc<dyn ports::Origins>,
@@ -42,16 +41,8 @@ pub(super) fn journal(
         now: || (Machine.now(), Machine.since_1970()),
     })?;
     let traced = config.tracing.as_ref().map_or(0.0, |tracing| tracing.share);
-    let lacks_countries = me.tiers.contains(Tier::Edge) && config.countries_file.is_none();
     let (metrics, canary) = (metrics.clone(), canary.clone());
-    Ok(Arc::new(Journal::new(
-        metrics,
-        canary,
-        (access_logs, lost),
-        history,
-        traced,
-        lacks_countries,
-    )))
+    Ok(Arc::new(Journal::new(metrics, canary, (access_logs, lost), history, traced)))
 }
 
 /// Where records of requests are sent.

@@ -1,8 +1,8 @@
-//! The countries of viewers, from a file of the operator: a MaxMind database, or a table of address
-//! prefixes.
+//! The countries of viewers, from the node's own file or else the mesh's: a MaxMind database, or a
+//! table of address prefixes.
 //!
 //! The first node looks up the viewer's country, and sends it along with the request. A node whose
-//! file cannot be read does not start, since it would not know any viewer's country. Later, a new
+//! own file cannot be read does not start, since it would not know any viewer's country. Later, a new
 //! version is used as soon as it is complete; one that cannot be read changes nothing.
 
 mod database;
@@ -16,13 +16,15 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
 use arc_swap::ArcSwap;
-use model::Country;
 use model::limits::COUNTRIES_BYTES_MAX;
+use model::{Country, Tier};
 use offload::spawn_blocking;
 use placement::routing::Place;
 use policy::CountryTable;
 use ports::Countries;
 
+use crate::config::Config;
+use crate::data::mesh_files;
 use database::Database;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -36,6 +38,8 @@ pub struct Atlas {
 #[derive(Default)]
 struct Edition {
     file: Option<PathBuf>,
+    /// Whether that is the mesh's, which may come and go.
+    is_optional: bool,
     changed: Option<(SystemTime, u64)>,
     table: Table,
 }
@@ -55,7 +59,7 @@ impl Countries for Atlas {
     }
 
     fn are_known(&self) -> bool {
-        self.edition.load().file.is_some()
+        self.edition.load().changed.is_some()
     }
 }
 
@@ -63,6 +67,24 @@ impl Atlas {
     /// Where an address is, and how many of its leading bits the answer depends on.
     pub(crate) fn place(&self, address: IpAddr) -> Option<(Place, u8)> {
         self.edition.load().table.place(address.to_canonical())
+    }
+
+    /// Reads the file of a node. Only those that see viewers or their resolvers read the mesh's.
+    pub(crate) fn of_node(config: &Config) -> anyhow::Result<Arc<Atlas>> {
+        let atlas = Atlas::read(config.countries_file.as_deref())?;
+        let needs_any =
+            config.tiers.is_none_or(|it| it.contains(Tier::Edge)) || config.dns.is_some();
+        if config.countries_file.is_none() && needs_any {
+            let file = Some(mesh_files::countries_path(&config.data_dir));
+            atlas.edition.store(Arc::new(Edition {
+                file,
+                is_optional: true,
+                ..Edition::default()
+            }));
+            // A damaged copy is fetched again.
+            drop(atlas.look());
+        }
+        Ok(atlas)
     }
 
     /// Reads `file`.
@@ -94,16 +116,29 @@ impl Atlas {
         }
     }
 
-    fn look(&self) -> anyhow::Result<()> {
+    /// Reads the file if it has changed. Blocks.
+    pub(crate) fn look(&self) -> anyhow::Result<()> {
         let known = self.edition.load_full();
         let Some(file) = &known.file else { return Ok(()) };
-        if Some(changed(file)?) != known.changed {
-            let edition = Edition::read(file).with_context(|| file.display().to_string())?;
+        let is_optional = known.is_optional;
+        let now = if is_optional && !file.try_exists()? { None } else { Some(changed(file)?) };
+        if now != known.changed {
+            let read = now.map(|_| Edition::read(file).with_context(|| file.display().to_string()));
+            let read = read.transpose()?.unwrap_or_default();
+            let edition = Edition { file: Some(file.clone()), is_optional, ..read };
             // A reload may have named another file meanwhile.
             self.edition.compare_and_swap(&known, Arc::new(edition));
             tracing::info!(file = %file.display(), "new countries read");
         }
         Ok(())
+    }
+}
+
+/// Checks all of a file, which takes seconds for a database of cities.
+pub fn check(file: &Path) -> anyhow::Result<()> {
+    match Edition::read(file)?.table {
+        Table::MaxMind(database) => database.check(),
+        Table::Missing | Table::Prefixes(_) => Ok(()),
     }
 }
 
@@ -120,7 +155,7 @@ impl Edition {
             true => Table::MaxMind(Database::open(content)?),
             false => Table::Prefixes(table::parse(&text::decode(&content)?)?),
         };
-        Ok(Edition { file: Some(file.to_owned()), changed, table })
+        Ok(Edition { file: Some(file.to_owned()), is_optional: false, changed, table })
     }
 }
 

@@ -2,7 +2,7 @@
 //! in the log.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use flow::Change;
 use functions::Counts;
@@ -37,8 +37,6 @@ pub(crate) struct Journal {
     pub(crate) origins: Arc<Origins>,
     /// Runs functions, and counts their calls.
     pub(crate) functions: Arc<functions::Engine>,
-    /// Whether this node is an edge without a countries file.
-    pub(crate) lacks_countries: AtomicBool,
 }
 
 impl Journal {
@@ -49,7 +47,6 @@ impl Journal {
         (access_logs, lost_by_streams): (telemetry::Keeper, Arc<AtomicU64>),
         history: Arc<telemetry::History>,
         traced: f64,
-        lacks_countries: bool,
     ) -> Journal {
         let (requests, hits) = Default::default();
         let (origins, functions) = (Arc::default(), Arc::default());
@@ -64,7 +61,6 @@ impl Journal {
             traced: AtomicU64::new(traced.to_bits()),
             origins,
             functions,
-            lacks_countries: AtomicBool::new(lacks_countries),
         }
     }
 

@@ -266,7 +266,7 @@ impl ports::Members for Shuffled {
         };
         let members: Vec<Member> = mesh.view.members().iter().map(reweigh).collect();
         let view = Arc::new(View::build(mesh.view.version(), members));
-        Guard::from_inner(Arc::new(Mesh { view, alive: mesh.alive.clone() }))
+        Guard::from_inner(Arc::new(Mesh::new(view, mesh.alive.clone())))
     }
 
     fn doubt(&self, node: &NodeName) {

@@ -14,14 +14,14 @@ use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_
 use crate::limits::functions::CODE_BYTES_MAX;
 use crate::limits::rules::FIXED_ADDRESSES_MAX;
 use crate::limits::secrets::CERTIFICATE_BYTES_MAX;
-use crate::mesh_settings::MeshSettings;
+use crate::mesh_settings::{CountriesFile, MeshSettings};
 use crate::misfit::Misfit;
 use crate::notification::Notification;
 use crate::real_time_log::RealTimeLogConfig;
 use crate::redirect_list::RedirectList;
 use crate::token::Token;
 
-/// The name of the only resource of [`Kind::Acme`], and of [`Kind::MeshSettings`].
+/// The name of the only resource of the kinds that have at most one.
 pub const SINGLETON_NAME: &str = "default";
 
 /// A place where a document names another resource.
@@ -262,6 +262,12 @@ impl Spec for Token {
 }
 
 impl Spec for MeshSettings {
+    fn name(&self) -> &str {
+        SINGLETON_NAME
+    }
+}
+
+impl Spec for CountriesFile {
     fn name(&self) -> &str {
         SINGLETON_NAME
     }

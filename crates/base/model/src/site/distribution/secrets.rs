@@ -1,4 +1,4 @@
-//! Distributions without the secrets in them: the values of header fields for origins, and
+//! Distributions without the secrets in them: the keys and header values for origins, and
 //! what rules authenticate with.
 //!
 //! People read distributions, change them, and send them back. Each hidden secret carries a
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use crate::distribution::Distribution;
 use crate::field::FieldValue;
 use crate::misfit::Misfit;
-use crate::origin::SecretValue;
+use crate::origin::{OriginAccess, SecretValue};
 use crate::redact::{NOT_SHOWN, REFERENCE_START};
 use crate::rule::Rule;
 use crate::secret::Secret;
@@ -22,6 +22,7 @@ enum Kind {
     Header,
     Password,
     Jwt,
+    BucketKey,
 }
 
 /// Returns the new text for a secret, if it changes.
@@ -82,6 +83,12 @@ impl Distribution {
         };
         for (at, origin) in self.origins.iter_mut().enumerate() {
             let known = known.and_then(|known| known.origin_called(&origin.id));
+            let key = origin.access.as_mut().and_then(|it| it.key.as_mut());
+            if let Some(key) = key.filter(|it| !it.is_shown()) {
+                let stored = known.into_iter().filter_map(|it| it.access.as_ref()?.key.as_ref());
+                let stored = only(key.reveal().as_str(), stored);
+                *key = stored.ok_or_else(|| unknown(format!("origins[{at}].access.key")))?;
+            }
             let known = known.map_or(&[][..], |known| &known.custom_headers);
             let hidden = origin.custom_headers.iter_mut().enumerate();
             for (number, header) in hidden.filter(|(_, header)| !header.value.is_shown()) {
@@ -100,6 +107,17 @@ impl Distribution {
         self.rules.edit(|rules| rules.iter_mut().enumerate().try_for_each(complete))
     }
 
+    /// How its origins are signed for.
+    pub fn accesses(&self) -> impl Iterator<Item = &OriginAccess> {
+        self.origins.iter().filter_map(|origin| origin.access.as_ref())
+    }
+
+    /// Replaces the keys of its buckets by their digests, where `is_wanted` says so.
+    pub fn hide_keys(&mut self, is_wanted: impl Fn(&OriginAccess) -> bool) {
+        let all = self.origins.iter_mut().filter_map(|origin| origin.access.as_mut());
+        all.filter(|it| is_wanted(it)).for_each(OriginAccess::hide_key);
+    }
+
     fn secrets(&self) -> Vec<(Kind, String)> {
         let mut all = Vec::new();
         self.clone().replace_secrets(&mut |kind, text| {
@@ -112,6 +130,9 @@ impl Distribution {
     fn replace_secrets(&mut self, replace: Replace<'_>) {
         for header in self.origins.iter_mut().flat_map(|origin| &mut origin.custom_headers) {
             replace_value(Kind::Header, &mut header.value, replace);
+        }
+        for key in self.origins.iter_mut().filter_map(|it| it.access.as_mut()?.key.as_mut()) {
+            replace_value(Kind::BucketKey, key, replace);
         }
         self.rules.edit(|rules| rules.iter_mut().for_each(|rule| replace_in_rule(rule, replace)));
     }

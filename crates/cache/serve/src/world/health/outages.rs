@@ -55,6 +55,7 @@ impl Blame<'_> {
             OriginError::Overloaded => Blame::Request("all of its connections are in use"),
             OriginError::Avoided(_)
             | OriginError::NotEntitled
+            | OriginError::NoKey(_)
             | OriginError::Crowded
             | OriginError::OverBudget
             | OriginError::Unsent(_) => Blame::Nobody,

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use manage::view::{DistributionNames, Distributions};
-use model::{Distribution, DistributionName};
+use manage::view::{DistributionNames, Distributions, Status};
+use model::{Distribution, DistributionName, Need};
 
 use super::DEADLINE;
 use crate::client::{Admin, Globals};
@@ -42,6 +42,20 @@ impl Present {
         }
         Ok(())
     }
+}
+
+/// Replaces the keys that the mesh has for `stored` by their digests, so that they are no change.
+pub(super) fn hide_known_keys(
+    site: &mut Distribution,
+    stored: Option<&Distribution>,
+    status: &Status,
+) {
+    site.hide_keys(|access| {
+        let need = Need::of(access).to_string();
+        let mut stored = stored.into_iter().flat_map(Distribution::accesses);
+        stored.any(|it| it.key_digest() == access.key_digest())
+            && !status.nodes.iter().any(|node| node.alive && node.lacks.contains(&need))
+    });
 }
 
 /// Asks the mesh about `sites`.

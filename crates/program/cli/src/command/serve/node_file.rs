@@ -23,10 +23,19 @@ pub(crate) fn read(data_dir: &Path) -> Result<String, text::Error> {
     text::read(path(data_dir), FILE_BYTES_MAX)
 }
 
-/// Writes the file unless it exists. `entrance` is the line with `bootstrap` or `seeds`.
+/// The settings that a node has before it is set up; usually none.
+pub(super) fn prepared(data_dir: &Path) -> anyhow::Result<DocumentMut> {
+    let file = path(data_dir);
+    let text = if file.exists() { read(data_dir)? } else { String::new() };
+    node::config::parse_table(&text).with_context(|| file.display().to_string())?;
+    Ok(text.parse()?)
+}
+
+/// Writes the file of a new node, or adds what a prepared one lacks. `entrance` is the line with
+/// `bootstrap` or `seeds`.
 pub(super) fn create(data_dir: &Path, name: &NodeName, entrance: &str) -> anyhow::Result<()> {
     let file = path(data_dir);
-    if file.exists() {
+    if file.exists() && directory::read(data_dir)?.is_some() {
         return Ok(());
     }
     let directory = toml::Value::from(fs::canonicalize(data_dir)?.display().to_string());
@@ -45,7 +54,20 @@ pub(super) fn create(data_dir: &Path, name: &NodeName, entrance: &str) -> anyhow
          [log]\n\
          level = \"warn\"              # info says more, requests has a line for each\n"
     );
-    directory::write(data_dir, "node.toml", &text)
+    if !file.exists() {
+        return directory::write(data_dir, "node.toml", &text);
+    }
+    let defaults: DocumentMut = text.parse()?;
+    let mut document = prepared(data_dir)?;
+    let at_top = ["name", "data_dir", "bootstrap", "seeds"].map(Key::Top);
+    let in_tables =
+        [("http", "listen"), ("https", "listen"), ("admin", "allow_key_export"), ("log", "level")];
+    for key in at_top.into_iter().chain(in_tables.map(|(table, key)| Key::In(table, key))) {
+        if let (None, Some(value)) = (get(&document, key), get(&defaults, key)) {
+            set(&mut document, key, value.clone())?;
+        }
+    }
+    Ok(replace(&file, &document.to_string())?)
 }
 
 /// A setting that a flag stands for.
@@ -171,6 +193,21 @@ mod tests {
         assert_eq!(edited(text, Key::In("http", "listen"), "b"), text.replace("\"a\"", "\"b\""));
         let added = edited(text, Key::In("mesh", "listen"), "c");
         assert_eq!(added, format!("{text}\n[mesh]\nlisten = \"c\"\n"));
+    }
+
+    #[test]
+    fn a_prepared_file_gets_what_it_lacks() {
+        let home = tempfile::tempdir().unwrap();
+        let text = "\u{feff}# ours\r\n[http]\r\nlisten = 80\r\n[cache]\r\nmemory_mib = 64\r\n";
+        fs::write(path(home.path()), text).unwrap();
+        create(home.path(), &"node-2".parse().unwrap(), "seeds = ['a:1']").unwrap();
+        let after = prepared(home.path()).unwrap();
+        assert_eq!(after["name"].as_str(), Some("node-2"));
+        assert_eq!(after["seeds"][0].as_str(), Some("a:1"));
+        assert_eq!(after["http"]["listen"].as_integer(), Some(80));
+        assert_eq!(after["cache"]["memory_mib"].as_integer(), Some(64));
+        assert_eq!(after["log"]["level"].as_str(), Some("warn"));
+        assert!(after.to_string().contains("# ours"));
     }
 
     #[test]

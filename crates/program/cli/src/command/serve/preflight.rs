@@ -2,18 +2,31 @@
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::path::Path;
 
+use super::node_file::{self, Key};
 use crate::command::run_node;
 use node::config::Config;
 use node::countries::Atlas;
 use node::directory;
 
-/// The configuration that the node will have. A new one has no name and no `node.toml` yet.
-pub(super) fn config(mut flags: run_node::Arguments) -> anyhow::Result<Config> {
-    if flags.config.take_if(|file| !file.exists()).is_some() {
-        flags.name = Some("new".parse()?);
-        flags.http.get_or_insert((Ipv4Addr::LOCALHOST, 8080).into());
-        flags.https.get_or_insert((Ipv4Addr::LOCALHOST, 8443).into());
+/// The configuration that the node will have. A new one has no name yet, and a `node.toml` only if
+/// that was prepared for it.
+pub(super) fn config(mut flags: run_node::Arguments, data_dir: &Path) -> anyhow::Result<Config> {
+    if flags.config.take_if(|file| !file.exists()).is_some() || directory::read(data_dir)?.is_none()
+    {
+        let prepared = node_file::prepared(data_dir)?;
+        let lacks = |key| node_file::get(&prepared, key).is_none();
+        if lacks(Key::Top("name")) {
+            flags.name = Some("new".parse()?);
+        }
+        for (table, flag, port) in
+            [("http", &mut flags.http, 8080), ("https", &mut flags.https, 8443)]
+        {
+            if lacks(Key::In(table, "listen")) {
+                flag.get_or_insert((Ipv4Addr::LOCALHOST, port).into());
+            }
+        }
     }
     Config::load(flags)
 }

@@ -139,7 +139,7 @@ fn is_about_token(reason: &str) -> bool {
     reason.contains("`shoal invite")
 }
 
-/// The name of the node in `data_dir`, if it was set up.
+/// The name of the node in `data_dir`, if it was set up. A file that was prepared for it has none.
 pub(super) fn known(data_dir: &Path) -> anyhow::Result<Option<NodeName>> {
     let file = node_file::path(data_dir);
     if !file.exists() {
@@ -148,6 +148,9 @@ pub(super) fn known(data_dir: &Path) -> anyhow::Result<Option<NodeName>> {
     let place = file.display().to_string();
     let table = node::config::parse_table(&node_file::read(data_dir)?).context(place.clone())?;
     let name = table.get("name").and_then(toml::Value::as_str);
+    if name.is_none() && directory::read(data_dir)?.is_none() {
+        return Ok(None);
+    }
     Ok(Some(name.with_context(|| format!("{place}: expected name = \"...\""))?.parse()?))
 }
 

@@ -56,7 +56,7 @@ impl Display for Report {
             ranking
                 .estimated
                 .then(|| format!("These are estimates, since {} UTC.", date(ranking.since))),
-            lacks_countries.then(|| "For countries, edges need http.countries_file.".to_owned()),
+            lacks_countries.then(|| "For countries, run `shoal import countries FILE`.".to_owned()),
             timeline.marks.last().map(|it| {
                 format!("Last change or purge, {}: {}", date(it.at), output::inline(&it.what))
             }),

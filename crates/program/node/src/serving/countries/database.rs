@@ -12,6 +12,7 @@ use maxminddb::PathElement::{self, Key};
 use maxminddb::{LookupResult, Reader};
 use model::Country;
 use placement::routing::Place;
+use serde::de::IgnoredAny;
 
 /// What precedes the metadata, which is within the last [`METADATA_BYTES_MAX`] of the file.
 const MARKER: &[u8] = b"\xab\xcd\xefMaxMind.com";
@@ -53,6 +54,15 @@ impl Database {
             reader.metadata().database_type
         );
         Ok(Database(reader))
+    }
+
+    /// Follows every branch of the tree to its record.
+    pub(super) fn check(&self) -> anyhow::Result<()> {
+        let whole = self
+            .0
+            .networks(Default::default())?
+            .try_for_each(|record| record?.decode_path::<IgnoredAny>(&[Key("country")]).map(drop));
+        whole.context("the database is damaged: download and unpack it again")
     }
 
     pub(super) fn country(&self, address: IpAddr) -> Option<Country> {

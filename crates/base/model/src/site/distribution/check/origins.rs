@@ -9,7 +9,7 @@ use crate::limits::origins::{
     ORIGINS_MAX, POOL_MEMBERS_MAX, QUIET_SECONDS_MAX, REDIRECT_HOSTS_MAX, VIA_MAX, WEIGHT_MAX,
 };
 use crate::misfit::Misfit;
-use crate::origin::{FAILOVER_CODES, HostHeader, Origin, OriginGroup};
+use crate::origin::{FAILOVER_CODES, HostHeader, Origin, OriginAccess, OriginGroup};
 use crate::url::Host;
 
 /// Fields that `custom_headers` cannot set: they are about the message or the connection, or are
@@ -111,6 +111,9 @@ fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
             let problem = format!("\"{name}\" given, expected one host, without a *");
             return misfit(format!("{at}.{key}"), problem);
         }
+    }
+    if let Some(problem) = origin.access.as_ref().and_then(OriginAccess::key_problem) {
+        return misfit(format!("{at}.access.key"), problem);
     }
     timeouts(at, origin)?;
     let bytes = origin.roots.as_ref().map_or(0, String::len);
