@@ -200,7 +200,8 @@ impl Page {
     async fn request(&self, source: &Source, account: &mut Account) -> Result<Response, Refusal> {
         let Context { resolved: page, parent } = &self.context;
         let Source { authority, path } = source;
-        let url = SentUrl { host: authority.to_string(), target: path.to_string() };
+        let signature = parent.url.signature.clone();
+        let url = SentUrl { host: authority.to_string(), target: path.to_string(), signature };
         let parent = Parent { url, port: authority.port, ..parent.clone() };
         let resolved = url_in(&page.distribution, &authority.host, path.clone());
         account.note(&resolved);
