@@ -1,4 +1,4 @@
-//! Sends a message when a problem begins, and when it ends.
+//! Records when a problem begins and when it ends, and sends a message to each notification.
 //!
 //! The live node with the first name is the *sender*. That needs neither a leader nor a quorum, and
 //! each side of a partition has one. It tells all nodes what it has sent, so the next one goes on
@@ -57,7 +57,7 @@ struct Attempts {
 }
 
 impl Manager {
-    /// Sends notifications whenever this node is the sender.
+    /// Records problems and sends notifications whenever this node is the sender.
     pub fn notify(&self) -> BoxFuture<'static, ()> {
         let session = self.own_session();
         Box::pin(async move {
@@ -66,7 +66,7 @@ impl Manager {
                 session.host.sleep(ROUND).await;
                 let all = session.notifications();
                 let nodes = session.senders();
-                match !all.is_empty() && nodes.first() == Some(&session.me.name) {
+                match nodes.first() == Some(&session.me.name) {
                     true => sender.run_round(&session, &all, &nodes).await,
                     false => {
                         sender = Sender::default();

@@ -1,4 +1,4 @@
-//! Traffic over time with its purges and changes, and traffic between nodes.
+//! Traffic over time with its purges, changes and problems, and traffic between nodes.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,16 @@ use model::LogPosition;
 use model::NodeName;
 use model::limits::management::HISTORY_DAYS;
 use wire::history::{BySource, DAY, GetSteps, Selection, Totals};
+use wire::incidents::{Incident, SyncIncidents};
 use wire::query::QueryError;
 use wire::report::{GetReport, Json, Section};
 use wire::timeline::STEP_SECONDS;
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
-use crate::view::{Links, Mark, MarkKind, Timeline, TimelineQuery, TimelineStep, silent};
+use crate::view::{
+    Links, Mark, MarkKind, PastProblem, Timeline, TimelineQuery, TimelineStep, silent,
+};
 
 /// The seconds of steps, the longest range in minutes for which each is the default, and the longest
 /// for which it is kept.
@@ -59,6 +62,7 @@ impl Session {
             total: TimelineStep::of(since, &total),
             steps: steps.iter().map(|(began, totals)| TimelineStep::of(*began, totals)).collect(),
             marks: session.marks(since, step_seconds),
+            problems: session.past_problems(since).await,
             partial: partial.map(|(node, _)| node.to_string()).collect(),
             uncounted_requests: total.uncounted,
             silent: silent(&responses),
@@ -104,6 +108,20 @@ impl Session {
     /// The traffic between viewers, nodes and origins.
     pub async fn links(&self) -> Links {
         Links::of(self.section(Section::Links, |it| it.links).await)
+    }
+
+    /// A caller with some sites gets only theirs.
+    async fn past_problems(&self, since: u64) -> Vec<PastProblem> {
+        let is_shown = |id: &str| match Vec::from_iter(id.split('/'))[..] {
+            ["origin" | "errors" | "key" | "via", site, ..] => self.token.covers(site),
+            _ => !self.is_scoped(),
+        };
+        let mut all =
+            self.nodes.ask(&self.me.name, &SyncIncidents(Vec::new())).await.unwrap_or_default();
+        all.retain(|it| it.ended.is_none_or(|ended| ended >= since) && is_shown(&it.id));
+        let shown =
+            |Incident { id, what, began, ended, .. }| PastProblem { id, what, began, ended };
+        all.into_iter().map(shown).collect()
     }
 
     /// What a reader may know of the audit trail: nothing about actors or tokens.

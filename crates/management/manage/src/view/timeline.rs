@@ -37,6 +37,9 @@ pub struct Timeline {
     pub total: TimelineStep,
     /// Purges and changes, oldest first: at most one mark of each kind for a step.
     pub marks: Vec<Mark>,
+    /// The problems that have lasted into the range, oldest first.
+    #[serde(default)]
+    pub problems: Vec<PastProblem>,
     /// Nodes that count too many sites to have all of the wanted ones.
     pub partial: Vec<String>,
     /// Requests that came too fast to be counted, if all sites are wanted.
@@ -84,6 +87,20 @@ pub struct Mark {
     pub what: String,
     /// How many there were.
     pub count: u64,
+}
+
+/// A problem that `shoal top` has shown for at least 20 seconds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PastProblem {
+    /// Its id in `troubles`.
+    #[schema(examples("origin/shop/web"))]
+    pub id: String,
+    /// What it was when it began.
+    pub what: String,
+    /// When it was first seen, in seconds since 1970.
+    pub began: u64,
+    /// When it was last seen; null while it lasts.
+    pub ended: Option<u64>,
 }
 
 /// What a mark stands for.

@@ -1,4 +1,4 @@
-//! The problems that notifications were told of, so that a restart repeats none and forgets no end.
+//! Past and present problems, with what notifications were told of them.
 
 use std::path::{Path, PathBuf};
 
@@ -34,7 +34,7 @@ impl IncidentsFile {
             && let Err(error) =
                 directory::write(&self.data_dir, NAME, &serde_json::json!(all).to_string())
         {
-            tracing::warn!(%error, "notifications may be repeated after a restart");
+            tracing::warn!(%error, "problems are not recorded, so notifications may be repeated after a restart");
         }
         all
     }

@@ -72,11 +72,11 @@ export class Chart {
   }
 
   /** Shows a response of `/v1/timeline`. */
-  update({ steps, marks, step_seconds: seconds }) {
+  update({ steps, marks, problems, step_seconds: seconds }) {
     const series = this.#options.series
       .map((one) => ({ ...one, values: steps.map((step) => one.value(step, seconds) ?? null) }))
       .filter((one) => !one.isRare || one.values.some(Boolean));
-    this.#data = { begins: steps.map((step) => step.began), seconds, marks, series };
+    this.#data = { begins: steps.map((step) => step.began), seconds, marks, problems, series };
     const entry = ({ name, color }) => h("li", h("i", { class: color }), name);
     patch(this.#legend, series.length > 1 && series.map(entry));
     this.#render();
@@ -145,6 +145,7 @@ export class Chart {
     patch(
       this.#drawing,
       svg("g", at >= 0 && svg("rect", cursor)),
+      svg("g", this.#problems(scale)),
       svg("g", grid.map(gridLine)),
       svg("g", this.#timeAxis(scale, width)),
       svg("g", isStacked ? this.#bars(scale) : this.#lines(scale)),
@@ -199,6 +200,17 @@ export class Chart {
     });
   }
 
+  /** A band from the beginning of each problem to its end. */
+  #problems({ x }) {
+    const { begins, seconds, problems } = this.#data;
+    const last = begins.at(-1) + seconds;
+    return problems.map(({ began, ended }) => {
+      const from = x(Math.max(began, begins[0]));
+      const width = Math.max(2, x(Math.min(ended ?? last, last)) - from);
+      return svg("rect", { class: "problem", x: from, width, y: TOP, height: HEIGHT - TOP - BOTTOM });
+    });
+  }
+
   /** A label that would overlap the next one is left out; the tooltip has all marks. */
   #marks({ x }, width) {
     let free = Infinity;
@@ -217,7 +229,7 @@ export class Chart {
 
   #renderTooltip(at, x, width) {
     if (at < 0) return patch(this.#tooltip);
-    const { begins, seconds, series, marks } = this.#data;
+    const { begins, seconds, series, marks, problems } = this.#data;
     const [from, to] = [begins[at], begins[at] + seconds];
     const value = ({ name, color, values }) =>
       h("p", h("i", { class: color }), `${name} `, h("b", this.#options.write(values[at])));
@@ -237,6 +249,7 @@ export class Chart {
       ),
       series.map(value),
       marks.filter((one) => one.at >= from && one.at < to).map(mark),
+      problems.filter((one) => one.began < to && (one.ended ?? to) >= from).map(mark),
     );
   }
 }

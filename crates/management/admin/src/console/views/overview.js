@@ -41,6 +41,16 @@ export function overview(page) {
     empty: () =>
       empty("None in this range", "Purges and changes are marked in the charts, and listed here."),
   });
+  const problems = new Table({
+    label: "Problems",
+    pageSize: 10,
+    columns: [
+      { title: "Began", cell: (one) => format.moment(one.began) },
+      { title: "Ended", cell: (one) => (one.ended ? format.moment(one.ended) : badge("bad", "goes on")) },
+      { title: "What", class: "wrap", cell: (one) => format.capitalized(one.what) },
+    ],
+    empty: () => empty("None in this range", "Problems are shaded in the charts, and listed here."),
+  });
   page.poll(POLL_SECONDS, async () => {
     const [traffic, status, { rollouts }] = await Promise.all(
       ["/v1/traffic?minutes=60", "/v1/status", "/v1/rollouts"].map((path) => get(path)),
@@ -59,13 +69,17 @@ export function overview(page) {
     regions.update(traffic.regions.filter((one) => one.requests > 0));
   });
   const panel = trafficPanel(page, null, {
-    onTimeline: (timeline) => marks.update(timeline.marks.toReversed()),
+    onTimeline(timeline) {
+      marks.update(timeline.marks.toReversed());
+      problems.update(timeline.problems.toReversed());
+    },
     firstRun: () => firstSteps(page),
   });
   return [
     heading("Overview", null, panel.range),
     top,
     panel.elements,
+    card("Problems", problems.element),
     columns(
       card("Purges and changes", marks.element),
       card(["Regions", muted("last hour")], regions.element),
