@@ -97,6 +97,13 @@ impl History {
         *sums = [sums[0] + requests, sums[1] + bytes];
     }
 
+    /// Counts bytes that this node has sent to others until `now`.
+    pub fn add_peer_traffic(&self, now: Duration, peer_bytes: u64) {
+        if peer_bytes > 0 {
+            self.pending.lock().count(None, now, Totals { peer_bytes, ..Totals::default() });
+        }
+    }
+
     /// Dates what workers have counted.
     pub(crate) fn end_second(&self, now: Duration) {
         let origins = mem::take(&mut *self.origins.lock());
@@ -161,9 +168,15 @@ impl History {
         self.read_traffic(|db| rows::ranking(db, of, by))
     }
 
+    /// The sum of each source, and which of them is this node's.
+    pub fn totals(&self, of: &Selection) -> Result<(BySource<Totals>, i64), HistoryError> {
+        self.read_traffic(|db| rows::totals(db, of))
+    }
+
     /// Searches the request log.
     pub fn find(&self, query: &FindRequests) -> Result<(Vec<RequestRecord>, u64), HistoryError> {
-        let unrecorded = self.read_traffic(|db| rows::unrecorded(db, &query.selection));
+        let totals = self.totals(&query.selection).ok();
+        let unrecorded = totals.and_then(|(sums, own)| Some(sums.get(&own)?.unrecorded));
         // The next flush reports the error.
         let _ = self.write_requests();
         let found = self.requests.lock().transact(|db| request_log::find(db, query))?;

@@ -64,7 +64,7 @@ pub use join::message::{Applicant, JoinRequest, JoinResponse};
 pub use join::secret::JoinSecret;
 pub use links::{Links, Local, Target};
 pub use localhost::Localhost;
-pub use runtime::Batching;
+pub use runtime::{Batching, take_peer_bytes};
 pub use sealing::{NotOpened, SealingKey, has_signed, seal};
 pub use service::{Directory, Service, WallClock};
 pub use validity::Validity;

@@ -10,6 +10,7 @@ use std::io;
 use std::net::UdpSocket;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
@@ -25,6 +26,13 @@ const TURNS_MAX: usize = 3;
 const DELAY_MAX: Duration = Duration::from_micros(200);
 /// So many bytes in one poll fill most of their datagrams.
 const BULK_BYTES_MIN: usize = 8_000;
+
+static PEER_BYTES: AtomicU64 = AtomicU64::new(0);
+
+/// The bytes of UDP payload that this process has sent to other nodes since the last call.
+pub fn take_peer_bytes() -> u64 {
+    PEER_BYTES.swap(0, Ordering::Relaxed)
+}
 
 /// The runtime, and which of its tasks yield first. Each turn costs a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +57,9 @@ impl Runtime for Batching {
                 }
                 if let bytes @ 1.. = coalescing::take_sent_bytes() {
                     sends_little = bytes < BULK_BYTES_MIN;
+                    if batching == Batching::Always {
+                        PEER_BYTES.fetch_add(bytes as u64, Ordering::Relaxed);
+                    }
                 }
                 match coalescing::flush() {
                     // This wait may use up a wake-up of the task, so it is polled again.

@@ -48,6 +48,11 @@ query!("history.steps", GetSteps => BySource<BTreeMap<u64, Totals>>, LIMITS);
 pub struct GetRanking(pub Selection, pub Dimension);
 query!("history.ranking", GetRanking => BySource<BTreeMap<String, [u64; 2]>>, LIMITS);
 
+/// The sum of each source, and which of them is the node's own.
+#[derive(Serialize, Deserialize)]
+pub struct GetTotals(pub Selection);
+query!("history.totals", GetTotals => (BySource<Totals>, i64), LIMITS);
+
 /// The newest records that meet all conditions, and how many requests of those sites and that time
 /// were not recorded.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -107,6 +112,8 @@ pub enum Dimension {
     Agent = 4,
     /// A rule that has matched.
     Rule = 5,
+    /// The node that has answered.
+    Node = 6,
 }
 
 /// What was counted in some time.
@@ -131,6 +138,8 @@ pub struct Totals {
     pub uncounted: u64,
     /// Errors, refusals and slow requests for which the request log had no room.
     pub unrecorded: u64,
+    /// Bytes of QUIC packets for other nodes. They belong to no site.
+    pub peer_bytes: u64,
 }
 
 /// An error, a refusal or a slow request.
@@ -173,9 +182,10 @@ impl Totals {
             origin_bytes,
             uncounted,
             unrecorded,
+            peer_bytes,
         } = self;
         let single = [latency_micros, bytes, origin_requests, origin_bytes, uncounted, unrecorded];
-        outcomes.iter_mut().chain(statuses).chain(latency).chain(single)
+        outcomes.iter_mut().chain(statuses).chain(latency).chain(single).chain([peer_bytes])
     }
 }
 
@@ -220,10 +230,13 @@ mod tests {
             origin_bytes: 5,
             uncounted: 6,
             unrecorded: 7,
+            peer_bytes: 8,
         };
         let stored =
-            [&[1; 8][..], &[2; 5], &[3; 20], &[0xac, 2], &[0xff; 9], &[1, 4, 5, 6, 7]].concat();
+            [&[1; 8][..], &[2; 5], &[3; 20], &[0xac, 2], &[0xff; 9], &[1, 4, 5, 6, 7, 8]].concat();
         assert_eq!(Vec::from(totals), stored);
+        let of_protocol_7 = stored[..stored.len() - 1].to_vec();
+        assert_eq!(Totals::from(of_protocol_7), Totals { peer_bytes: 0, ..totals });
         assert_eq!(Totals::from(stored), totals);
     }
 }

@@ -1,4 +1,4 @@
-//! The top sites, URLs, countries, referrers, user agents and rules of the traffic history.
+//! The top sites, nodes, URLs, countries, referrers, user agents and rules of the traffic history.
 
 use model::DistributionName;
 use serde::{Deserialize, Serialize};
@@ -24,11 +24,11 @@ pub struct RankingQuery {
 /// The values with the most requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Ranking {
-    /// From when on, in seconds since 1970. For all but sites, that is the start of a day in UTC.
+    /// From when on, in seconds since 1970. For estimates, that is the start of a day in UTC.
     pub since: u64,
     /// Whether the counts are from a sample, and lack the days on which a value was rare.
     pub estimated: bool,
-    /// Most requests first: all sites, or up to 100 other values.
+    /// Most requests first: all sites, or up to 100 other values. Of nodes, most bytes first.
     pub values: Vec<Ranked>,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
@@ -44,4 +44,7 @@ pub struct Ranked {
     pub requests: u64,
     /// Bytes of their responses' bodies.
     pub bytes: u64,
+    /// For a node, if all sites are wanted: bytes of the packets that it has sent to other nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_bytes: Option<u64>,
 }

@@ -195,14 +195,13 @@ pub(super) fn ranking(
         .collect())
 }
 
-/// The requests for which this node's request log had no room.
-pub(super) fn unrecorded(db: &Connection, of: &Selection) -> Result<u64> {
-    let source = own_source(db)?;
-    let mut sum = 0;
+/// The sum of each source, and which of them is this node's.
+pub(super) fn totals(db: &Connection, of: &Selection) -> Result<(BySource<Totals>, i64)> {
+    let mut sums = BySource::<Totals>::new();
     visit_totals(db, of.since - of.since % 60, Some(&sites(of)), &mut |row| {
-        sum += if row.source == source { Totals::from(row.value).unrecorded } else { 0 };
+        sums.entry(row.source).or_default().add(row.value.into());
     })?;
-    Ok(sum)
+    Ok((sums, own_source(db)?))
 }
 
 pub(super) fn export(db: &Connection, after: &Row, since: i64) -> Result<Vec<Row>> {

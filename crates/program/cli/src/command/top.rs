@@ -71,6 +71,9 @@ enum By {
     /// Sites.
     #[value(alias = "sites")]
     Site,
+    /// Nodes, with their bytes to viewers and to other nodes.
+    #[value(alias = "nodes")]
+    Node,
     /// URLs, from the history.
     #[value(alias = "urls")]
     Url,

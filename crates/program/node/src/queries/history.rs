@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use follow::nodes::Handlers;
-use wire::history::{FindRequests, GetRanking, GetSteps, HandOverHistory, KeepRows};
+use wire::history::{FindRequests, GetRanking, GetSteps, GetTotals, HandOverHistory, KeepRows};
 
 use crate::serving::history::HistoryService;
 
@@ -13,6 +13,9 @@ pub(super) fn register(handlers: &mut Handlers, service: &Arc<HistoryService>) {
     });
     handlers.add(service, |service, GetRanking(of, by)| async move {
         service.call(move |history| history.ranking(&of, by)).await
+    });
+    handlers.add(service, |service, GetTotals(of)| async move {
+        service.call(move |history| history.totals(&of)).await
     });
     handlers.add(service, |service, query: FindRequests| async move {
         service.search(move |history| history.find(&query)).await

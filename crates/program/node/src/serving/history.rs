@@ -105,6 +105,7 @@ impl HistoryService {
         work: impl FnOnce(&History) -> Result<T, HistoryError> + Send + 'static,
     ) -> Result<T, QueryError> {
         let history = self.history.clone();
+        history.add_peer_traffic(Machine.since_1970(), transport::take_peer_bytes());
         let call = async {
             let permit = permits.clone().acquire_owned().await;
             crate::data::THREADS.call(move || (work(&history), permit)).await
