@@ -183,5 +183,5 @@ fn warming_after_a_soft_purge_stores_the_new_content() {
         edge::warm(&edge, &model::Url::parse("http://shop.example/a").unwrap(), &Default::default())
             .await
     });
-    assert!(warmed.is_cached && !warmed.was_cached);
+    assert!(warmed.problem.is_empty() && !warmed.was_cached);
 }

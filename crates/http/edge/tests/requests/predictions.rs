@@ -142,9 +142,11 @@ impl Request {
         let request = ExplainRequest {
             method: self.method.to_string(),
             url: format!("{scheme}://{}{}", lab::ALIAS, self.target),
-            headers: headers
-                .map(|(n, v)| (n.to_string(), Bytes::copy_from_slice(v.as_bytes())))
-                .collect(),
+            headers: wire::explain::HeaderLines(
+                headers
+                    .map(|(n, v)| (n.to_string(), Bytes::copy_from_slice(v.as_bytes())))
+                    .collect(),
+            ),
             address: Some(self.address.into()),
         };
         let edge = lab.edge(node).clone();

@@ -6,7 +6,6 @@ use lab::{Ask, Lab, Reply};
 use model::origin::HostHeader;
 use model::policy::origin_request::ForwardedHeaders;
 use model::{Authority, CustomErrorResponse, Path};
-use ports::Scheme;
 
 /// A mesh whose origin answers `/a` with the hosts that it was told.
 fn echoing() -> Lab {
@@ -87,7 +86,7 @@ fn warming_a_url_with_a_port_fills_the_copy_for_that_port() {
         )
         .await
     });
-    assert!(warmed.is_cached);
+    assert_eq!(warmed.problem, "");
     let cached = |host| lab.ask("e1", at(host).with("cache-control:only-if-cached")).status();
     assert_eq!((cached("shop.example:81"), cached("shop.example")), (200, 504));
 }

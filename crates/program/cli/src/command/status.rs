@@ -274,6 +274,7 @@ mod tests {
             region: region.into(),
             tiers: tiers.iter().map(ToString::to_string).collect(),
             alive: true,
+            lacks: Vec::new(),
             role: NodeRole::Follower,
             address: ([10, 0, 0, 1], 7400).into(),
             http: Some(([100, 100, 100, 100], 18_080).into()),

@@ -59,7 +59,7 @@ pub struct Conditions {
     #[serde(deserialize_with = "values::read", skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
     pub address_set: Vec<DefinitionName>,
-    /// The viewer's country, such as `DE`. Edges need a `countries_file`.
+    /// The viewer's country, such as `DE`. Edges need a database of countries.
     #[serde(deserialize_with = "values::read", skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
     pub country: Vec<Country>,
