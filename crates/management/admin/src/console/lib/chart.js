@@ -207,7 +207,13 @@ export class Chart {
     return problems.map(({ began, ended }) => {
       const from = x(Math.max(began, begins[0]));
       const width = Math.max(2, x(Math.min(ended ?? last, last)) - from);
-      return svg("rect", { class: "problem", x: from, width, y: TOP, height: HEIGHT - TOP - BOTTOM });
+      return svg("rect", {
+        class: "problem",
+        x: from,
+        width,
+        y: TOP,
+        height: HEIGHT - TOP - BOTTOM,
+      });
     });
   }
 

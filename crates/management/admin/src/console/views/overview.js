@@ -46,7 +46,10 @@ export function overview(page) {
     pageSize: 10,
     columns: [
       { title: "Began", cell: (one) => format.moment(one.began) },
-      { title: "Ended", cell: (one) => (one.ended ? format.moment(one.ended) : badge("bad", "goes on")) },
+      {
+        title: "Ended",
+        cell: (one) => (one.ended ? format.moment(one.ended) : badge("bad", "goes on")),
+      },
       { title: "What", class: "wrap", cell: (one) => format.capitalized(one.what) },
     ],
     empty: () => empty("None in this range", "Problems are shaded in the charts, and listed here."),
