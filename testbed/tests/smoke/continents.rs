@@ -79,6 +79,15 @@ fn relayed_writes_survive_an_outage_and_a_restart() {
     run_script("relay_continents.py");
 }
 
+#[test]
+fn launch_of_paid_video_survives_a_new_machine_a_dead_shield_and_a_dead_origin() {
+    let minio = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/storage-tools/bin/minio");
+    match minio.exists() {
+        true => run_script("video_launch.py"),
+        false => skip::missing("MinIO"),
+    }
+}
+
 fn run_script(name: &str) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let python = root.join("target/app-tools/bin/python");
