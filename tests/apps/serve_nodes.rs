@@ -33,6 +33,11 @@ fn folder_or_socket_is_the_origin_of_its_site_alone() {
 }
 
 #[test]
+fn keys_and_countries_come_from_the_mesh() {
+    run("mesh_files", "visit", &[]);
+}
+
+#[test]
 fn second_folder_takes_one_command_and_its_copy_survives_a_node() {
     run("folder_copies", "visit", &[]);
 }
