@@ -8,7 +8,7 @@ use crate::clients::with_all;
 use crate::cluster::stage;
 
 const BENCH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/browser/instructions");
-const ROWS: [&str; 11] = [
+const ROWS: [&str; 12] = [
     "hit",
     "304",
     "private",
@@ -16,6 +16,7 @@ const ROWS: [&str; 11] = [
     "http1",
     "miss",
     "twenty-rules",
+    "signed-path",
     "many",
     "new-private",
     "fill",

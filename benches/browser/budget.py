@@ -10,6 +10,7 @@ MARGIN = 0.05
 BOUNDS = [
     ("twenty-rules", "hit", 0.10),
     ("large-lists", "small-lists", 0.10),
+    ("signed-path", "signed-cookies", 0.05),
     ("many", "hit", 0.35),
     ("new-private", "private", 1.5),
     ("fill", "miss", 1.15),

@@ -27,6 +27,19 @@ CHROME = {
 SESSION = {"cookie": CHROME["cookie"] + "; session=8f14e45fceea167a5a36dedd4bea2543"}
 # Only a cookie that Shoal ignores. Another one makes it confirm each new file by a second request.
 ANONYMOUS = {"cookie": CHROME["cookie"].split(";")[0]}
+# For /img/4/* until 2095, by the key in configs/signed-site.toml.
+SIGNATURE = {
+    "Policy": (
+        "eyJTdGF0ZW1lbnQiOlt7IlJlc291cmNlIjoiaHR0cHM6Ly9zaG9wLmV4YW1wbGUvaW1nLzQvKiIsIkNv"
+        "bmRpdGlvbiI6eyJEYXRlTGVzc1RoYW4iOnsiQVdTOkVwb2NoVGltZSI6Mzk1OTQ0NzI0OX19fV19"
+    ),
+    "Signature": (
+        "MEQCIG641BBF9Dh88Vihb2vu14w8mItdVBNiEECIdSitHZYwAiBk4cAfabcQKnBpi32MlCZ0wtkzXunR"
+        "7k7AjGIb-BKQTA__"
+    ),
+    "Key-Pair-Id": "signer",
+    "Hash-Algorithm": "SHA256",
+}
 # Of a page's files, most are small, and a few have most of the bytes.
 MIX_KIB = [1, 1, 1, 2, 2, 4, 4, 4, 8, 8, 8, 16, 16, 16, 32, 32, 32, 64, 64, 256]
 
@@ -167,8 +180,22 @@ ROWS = [
 ]
 # With more connections, h2load would request each URL on all of them at once.
 ZIPF = Row("zipf", "hits among 50,000 URLs", zipf(50_000, 2_000), 2_000, 2_000, connections=1)
+SIGNED = replace(HIT, site=Site("signed", ((image(4), "127.0.0.1", 403),)))
+SIGNED_PAIRS = [f"{name}={value}" for name, value in SIGNATURE.items()]
 # Rows that are compared with another row of Shoal.
 SHOAL_ROWS = [
+    replace(
+        SIGNED,
+        name="signed-cookies",
+        what="hit with signed cookies",
+        headers={"cookie": "; CloudFront-".join([CHROME["cookie"], *SIGNED_PAIRS])},
+    ),
+    replace(
+        SIGNED,
+        name="signed-path",
+        what="hit with the signature in its path",
+        paths=[f"/{'&'.join(SIGNED_PAIRS)}{image(4)}"],
+    ),
     ZIPF,
     replace(ZIPF, name="zipf-hsts", what="the same with a headers policy", site=Site("hsts")),
     replace(ZIPF, name="many", what="the same with a disk and a log", site=Site("cdn")),

@@ -46,7 +46,7 @@ class Origin:
         if path.startswith("/orders/"):
             return 16 * KIB
         files = {"/account": "page.html", "/app.js": "app.js.gz"}
-        name = files.get(path) or f"{path.split('/')[2]}.webp"
+        name = files.get(path) or f"{path.split('/')[-2]}.webp"
         return (self.home / "files" / name).stat().st_size
 
     def requests(self) -> int:
