@@ -2,6 +2,7 @@
 //!
 //! Prints Markdown, and fails above 400 MiB or if a new viewer is not served. Arguments choose among
 //! `http/1.1`, `h2` and `h3`. Plain files stand in for the cgroup's, so the node is never killed.
+//! The variable `SHOAL` may name another program.
 
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -120,7 +121,7 @@ async fn start(
         "-c",
         LIMITED,
         "sh",
-        env!("CARGO_BIN_EXE_shoal"),
+        &std::env::var("SHOAL").unwrap_or_else(|_| env!("CARGO_BIN_EXE_shoal").to_owned()),
     ]);
     node.args(flags.split(' '))
         .current_dir(home)
