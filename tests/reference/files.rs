@@ -183,6 +183,8 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("Notification", "url_env", "Environment variable with `url`."),
         ("Notification", "url_file", "File with `url`."),
         ("Origin", "ca_file", "PEM file with further CAs to trust, instead of `roots`."),
+        ("OriginAccess", "key_env", "Environment variable with `key`."),
+        ("OriginAccess", "key_file", "File with `key`, or AWS's credentials file."),
         ("StoredPage", "file", "File with the page, instead of `html`."),
         ("Origin", "host_header", "Another name for `host`."),
         ("OriginHeader", "value_env", "Environment variable with the value, instead of `value`."),

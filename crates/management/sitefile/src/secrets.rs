@@ -22,7 +22,7 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
                     format!("distribution[{at}].origins[{origin_at}].custom_headers[{header_at}]");
                 read_key(header, &table, "value", sources)?;
             }
-            for (_, access) in tables(origin, "access") {
+            if let Some(DeValue::Table(access)) = origin.get_mut("access").map(Spanned::get_mut) {
                 let table = format!("distribution[{at}].origins[{origin_at}].access");
                 read_key_file(access, &table, "s3", sources)?;
             }
