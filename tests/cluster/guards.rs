@@ -140,7 +140,7 @@ async fn block_of_countries_closes_at_an_edge_that_knows_none() -> Result<()> {
     owner.write("shop.toml", site(&stage, "shop", &rule))?;
     owner.ok("apply shop.toml").await?;
     let closed = page(&stage, "shop", "/films/a").await?;
-    ensure!(closed.starts_with("503") && closed.contains("countries_file"), "{closed}");
+    ensure!(closed.starts_with("503") && closed.contains("database of countries"), "{closed}");
     ensure!(page(&stage, "shop", "/a").await?.starts_with("/a"));
     stage.end().await
 }

@@ -30,7 +30,7 @@ Examples:
   shoal import certificate shop --chain fullchain.pem --key privkey.pem
   shoal get certificates                               which edges serve it, and its expiry";
 
-/// Import a certificate for HTTPS, a database of countries, or distributions from CloudFront.
+/// Import a certificate, a database of countries, or distributions from CloudFront.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]

@@ -93,7 +93,10 @@ fn elaborate() -> Value {
         ("roots", json!("-----BEGIN CERTIFICATE-----")),
         ("origin_path", json!("/production")),
         ("custom_headers", json!([{ "name": "x-shop", "value": "1" }])),
-        ("access", json!({ "kind": "s3", "region": "eu", "credentials": "env", "plus": "space" })),
+        (
+            "access",
+            json!({ "kind": "s3", "region": "eu", "key": "a:b", "credentials": "env", "plus": "space" }),
+        ),
         ("health_check", json!({ "path": "/up", "timeout_seconds": 3 })),
         ("shield", json!("auto")),
         ("response_completion_timeout_seconds", json!(60)),

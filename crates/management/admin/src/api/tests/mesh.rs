@@ -37,7 +37,10 @@ async fn the_state_of_origins_names_nodes_that_did_not_answer() {
         caller.send("POST", "/v1/warm", request).await
     };
     warm("us").await.is_problem(400, "malformed", "no edge is alive in the region us");
-    assert_eq!(warm("eu").await.json()["problem"], "alpha did not answer");
+    assert_eq!(
+        warm("eu").await.json()["problem"],
+        "alpha: the node's version does not support the query"
+    );
 }
 
 #[tokio::test]

@@ -243,6 +243,21 @@ fn dns_providers_and_their_records_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn digests_of_keys_and_countries_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["signature_in_path"] = true.into();
+    site["origins"][0]["access"] = json!({ "kind": "s3", "region": "eu", "key": "ID:secret" });
+    let mut site = document(Kind::Distribution, site);
+    site.complete_from(None).unwrap();
+    let countries = document(Kind::Countries, json!({ "blake3": "07".repeat(32) }));
+    let commands = vec![envelope(981, [site, countries].map(Change::put).into())];
+    check("files-1", &commands);
+    let state = state([all_commands(), commands].concat(), fingerprint);
+    assert_eq!((state.bucket_keys().len(), state.countries().map(|it| it.0)), (1, Some([7; 32])));
+    check("files-1-snapshot", &state);
+}
+
+#[test]
 fn records_and_invalidations_of_cloudfronts_api_are_read_and_written_as_they_were() {
     let mut site = plain();
     for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {

@@ -66,8 +66,8 @@ impl Queue {
         let directory = &root[..root.rfind('/').map_or(0, |at| at + 1)];
         let files = playlist.files.iter().map(|it| (it, true));
         for (reference, is_file) in files.chain(playlist.keys.iter().map(|it| (it, false))) {
-            let Some(target) = base.join(reference).filter(|it| it.authority == base.authority)
-            else {
+            let target = base.join(&model::url::escape(reference.as_bytes(), b" "));
+            let Some(target) = target.filter(|it| it.authority == base.authority) else {
                 if is_file {
                     self.note(OTHER_SERVER, reference);
                 }
