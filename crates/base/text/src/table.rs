@@ -90,6 +90,11 @@ impl<'a> Table<'a> {
         })
     }
 
+    /// The rows above the first value, each with the number of its line.
+    pub fn titles(&self) -> impl Iterator<Item = (usize, Cells)> {
+        self.records().take(self.titles)
+    }
+
     /// The column of the first value below a fitting heading, or else of the first value.
     pub fn column(&self, is_heading: impl Fn(&str) -> bool) -> usize {
         let all = || 0..self.header.len().max(self.first.len());
@@ -150,6 +155,7 @@ impl<'a> Table<'a> {
         let is_empty = row.as_slice().chars().all(|it| " ,;\0".contains(it));
         let is_ticket = |rest: &str| {
             rest.starts_with(|it: char| it.is_ascii_digit())
+                && !(self.format.is_certain)(rest)
                 && row.iter().skip(1).any(self.format.is_value)
         };
         !is_empty && (row[0].strip_prefix('#').is_none_or(is_ticket) || self.has_stray_quote(row))

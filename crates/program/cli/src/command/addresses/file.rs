@@ -30,6 +30,8 @@ const ADDRESS_KEYS: [&str; 11] = [
 ];
 
 const HEADINGS: [&str; 6] = ["ip", "ip address", "address", "cidr", "prefix", "network"];
+/// Of a column that follows the addresses, and has the lengths of their prefixes.
+const LENGTH_HEADINGS: [&str; 6] = ["prefix", "prefix length", "length", "mask", "cidr", "bits"];
 const FORMAT: Format = Format {
     delimiters: b"\t,;",
     is_value,
@@ -64,27 +66,7 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
             collect("", &value.context("expected JSON")?, &mut all)?;
         }
     } else {
-        // Spamhaus begins comments with a semicolon.
-        let comment = if text.starts_with("; ") { ";" } else { "; " };
-        let lines = text.lines().map(|line| if line.starts_with(comment) { "" } else { line });
-        let text = Vec::from_iter(lines).join("\n");
-        let table = Table::of(&text, FORMAT);
-        // Not by its heading: the start of a range would be lost.
-        let column = table.column(|_| false);
-        for cells in table.rows() {
-            let (number, cells) = cells?;
-            let column = table.place(&cells, column);
-            ensure!(
-                !cells[column].is_empty() || !cells.iter().any(FORMAT.is_certain),
-                "line {number}: its address is in another column: keep all in one"
-            );
-            let cells = cells.iter().skip(column);
-            let line = Vec::from_iter(cells).join(",");
-            if !line.starts_with([';', ',']) {
-                let line = line.split('#').next().unwrap_or_default();
-                all.extend(row(line).with_context(|| format!("line {number}"))?);
-            }
-        }
+        all = rows(text)?;
     }
     all.sort();
     all.dedup();
@@ -96,6 +78,58 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
         all.len()
     );
     Ok(all)
+}
+
+/// The addresses of a list or table. A row that may mean more than is read from it is an error.
+fn rows(text: &str) -> anyhow::Result<Vec<Prefix>> {
+    // Spamhaus begins comments with a semicolon. In a table, that follows an empty cell.
+    let is_plain = |line: &str| !line.contains(';') && (FORMAT.is_certain)(line);
+    let has_comments = text.starts_with("; ") || text.lines().any(is_plain);
+    let lines = text.lines().map(|it| if has_comments && it.starts_with(';') { "" } else { it });
+    let text = Vec::from_iter(lines).join("\n");
+    let table = Table::of(&text, FORMAT);
+    for (number, title) in table.titles() {
+        let title = Vec::from_iter(&title).join(",");
+        let is_number = title.len() > 6 && title.chars().all(|it| it.is_ascii_digit() || it == ',');
+        ensure!(
+            !is_number && !words(&title).any(|word| entry(word).is_ok()),
+            "line {number}: expected an address at the beginning, or a title without one"
+        );
+    }
+    let column = table.column(|_| false);
+    let is_length = |it: &str| LENGTH_HEADINGS.iter().any(|name| it.eq_ignore_ascii_case(name));
+    let has_lengths = table.header.get(column + 1).is_some_and(is_length);
+    let mut all = Vec::new();
+    for cells in table.rows() {
+        let (number, cells) = cells?;
+        let column = table.place(&cells, column);
+        let mut others =
+            cells.iter().enumerate().filter(|(at, _)| !(column..=column + 1).contains(at));
+        let line = Vec::from_iter(cells.iter().skip(column)).join(",");
+        let is_skipped = line.starts_with([';', ',']);
+        ensure!(
+            !others.any(|(at, it)| entry(it).is_ok() && (at < column || !are_prefixes(&line)))
+                && !(line.starts_with(',') && cells.iter().any(FORMAT.is_certain)),
+            "line {number}: it has an address in another column: keep all in one"
+        );
+        if !is_skipped {
+            let is_split =
+                has_lengths && cells.get(column + 1).is_some_and(|it| it.parse::<u8>().is_ok());
+            let line = if is_split { line.replacen(',', "/", 1) } else { line };
+            let line = line.split('#').next().unwrap_or_default();
+            all.extend(row(line).with_context(|| format!("line {number}"))?);
+        }
+    }
+    Ok(all)
+}
+
+fn words(line: &str) -> impl Iterator<Item = &str> {
+    let words = line.split([',', ';', '\t', ' ']).map(|word| word.trim_matches('"'));
+    words.filter(|word| !word.is_empty())
+}
+
+fn are_prefixes(line: &str) -> bool {
+    words(line).all(|word| word.contains('/') && entry(word).is_ok())
 }
 
 /// Adds the addresses in `value`, which is that of `key`. GitHub names its lists by their service,
@@ -136,18 +170,25 @@ fn first_word(cell: &str) -> &str {
 /// The first column of a line. Further ones describe it, unless they are addresses too: then they
 /// count if all are prefixes, since two plain addresses may be the ends of a range.
 fn row(line: &str) -> anyhow::Result<Vec<Prefix>> {
-    let line = line.replace(" - ", "-");
-    let words = line.split([',', ';', '\t', ' ']).map(|word| word.trim_matches('"'));
-    let mut words = words.filter(|word| !word.is_empty());
-    if words.clone().all(|word| word.contains('/') && entry(word).is_ok()) {
-        return Ok(words.flat_map(entry).flatten().collect());
+    let joints = [("–", "-"), (" - ", "-"), (" //", " ;"), (" /", "/"), ("/ ", "/")];
+    let line = joints.into_iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
+    let uncommented = line.split(" ;").next().unwrap_or_default();
+    if are_prefixes(uncommented) {
+        return Ok(words(uncommented).flat_map(entry).flatten().collect());
     }
+    let mut words = words(uncommented);
     let first = words.next().unwrap_or_default();
-    match words.next().filter(|second| entry(second).is_ok()) {
+    match words.take(2).find(|it| entry(it).is_ok()) {
         Some(mask) if mask.starts_with("255.") => entry(&format!("{first}/{mask}")),
+        Some(second) if entry(first).is_err() => {
+            bail!("expected {second:.50} at the beginning, or a header row that names its column")
+        }
         Some(second) => bail!(
             "several addresses: write one on each line, or a range as {first:.50}-{second:.50}"
         ),
+        None if first == "0.0.0.0" => {
+            bail!("no viewer has the address 0.0.0.0: is this a hosts file?")
+        }
         None => entry(first),
     }
 }
@@ -221,6 +262,36 @@ mod tests {
             assert!(parse(&format!("{first}\n192.0.2.1")).is_err(), "{first}");
         }
         assert!(parse("# nothing\n").is_err());
+    }
+
+    #[test]
+    fn no_address_is_dropped_or_misread_in_silence() {
+        for text in [
+            "office,192.0.2.1\n198.51.100.2",
+            "Office: 192.0.2.1\n198.51.100.2",
+            "deny 192.0.2.1;\n198.51.100.2",
+            "192,0,2,1\n198.51.100.2",
+            "192168100200\n198.51.100.2",
+            "Server,Time,IP\n10.0.0.1,x,192.0.2.1",
+            "name,ipv4,ipv6\na,,2001:db8::1\nb,198.51.100.2,2001:db8::2",
+            "ipv4,name,ipv6\n192.0.2.1,a,2001:db8::1",
+            "192.0.2.1 to 192.0.2.9",
+            "0.0.0.0 bad.example",
+        ] {
+            assert!(parse(text).is_err(), "{text}");
+        }
+        for (text, expect) in [
+            (";old list\n;192.0.2.1\n198.51.100.2", "198.51.100.2"),
+            ("#192.0.2.1\t198.51.100.2\n203.0.113.3", "203.0.113.3"),
+            ("Name; IP\nbob; 192.0.2.1\n; 198.51.100.2", "192.0.2.1\n198.51.100.2"),
+            ("network,prefix\n192.0.2.0,24", "192.0.2.0/24"),
+            ("192.0.2.0 /24\n198.51.100.0 / 24", "192.0.2.0/24\n198.51.100.0/24"),
+            ("192.0.2.0 – 192.0.2.7", "192.0.2.0/29"),
+            ("192.0.2.0/24 198.51.100.0/24 ; two", "192.0.2.0/24\n198.51.100.0/24"),
+            ("192.0.2.1 // office", "192.0.2.1"),
+        ] {
+            assert_eq!(parse(text).unwrap(), parse(expect).unwrap(), "{text}");
+        }
     }
 
     #[test]
