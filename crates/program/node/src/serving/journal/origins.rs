@@ -88,6 +88,7 @@ impl Origins {
     /// The present values, for operators and metrics.
     pub(crate) fn readings(&self, world: &World, now: Moment) -> Vec<OriginReading> {
         let state = world.ledger.state();
+        self.list(&state);
         let sight = |distribution: &str, id: &str| -> Option<Sight> {
             let distribution = state.distribution(&distribution.parse().ok()?)?;
             Some(world.health.sight(&distribution.name, distribution.origin_called(id)?, now))
