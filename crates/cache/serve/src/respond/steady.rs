@@ -10,6 +10,7 @@ use std::sync::Arc;
 use caching::ByteRange;
 use futures_util::{StreamExt, stream};
 use http::Method;
+use http::header::DATE;
 use model::object::Head;
 use model::{Fields, Tags, Tier};
 use ports::body::Cut;
@@ -133,7 +134,12 @@ impl Held {
             First::Stored(head) => &head.unpacked(),
             First::Filling(fill_head) => &fill_head.head,
         };
-        let is_same = resume::is_same_response(first, representation.head());
+        let found = representation.head();
+        // The bytes that were sent cannot be compared, so it takes a validator, or the very same message.
+        let date = first.headers.get(DATE);
+        let is_same = resume::is_same_response(first, found)
+            && (caching::matches_strongly(&first.headers, &found.headers)
+                || date.is_some() && date == found.headers.get(DATE));
         // Rule R3: purges find the body by the tags it began with, so the rest may have no others.
         if !is_same || steady.tags.union(representation.tags()) != steady.tags {
             return None;

@@ -49,6 +49,17 @@ fn two_versions_are_not_mixed_when_a_body_has_to_be_found_again() {
 }
 
 #[test]
+fn another_fetch_without_a_validator_does_not_continue_a_body() {
+    let (lab, gate) = (lab("cache-control:max-age=600"), Gate::default());
+    let readers = slow_readers(&lab, &gate);
+    lab.wait(2);
+    drop(lab.evict("n1", "/a"));
+    gate.open();
+    lab.run();
+    assert!(readers.iter().all(Viewer::is_broken));
+}
+
+#[test]
 fn a_body_that_is_evicted_again_and_again_goes_on_uncached() {
     let lab = lab(NAMED);
     let gate = Gate::default();
