@@ -114,6 +114,25 @@ impl Reader {
         .await
     }
 
+    /// Waits for the head, and for the end of a shared body unless that is known to exceed `bytes_max`.
+    pub(crate) async fn small_response(&self, bytes_max: u64) {
+        let Ok(Some(head)) = self.head().await else { return };
+        let is_awaited = matches!(head.sharing, Sharing::Variant(_))
+            && head.body_bytes.is_none_or(|bytes| bytes <= bytes_max);
+        poll_fn(|context| {
+            let mut inner = self.fill.lock();
+            if !(is_awaited
+                && matches!(inner.stage, Stage::Open(_))
+                && inner.content.is_collected())
+            {
+                return Poll::Ready(());
+            }
+            self.sleep(&mut inner, context);
+            Poll::Pending
+        })
+        .await;
+    }
+
     fn sleep(&self, inner: &mut Inner, context: &Context<'_>) {
         if let Some(slot) = inner.readers.get_mut(&self.id) {
             slot.waker = Some(context.waker().clone());

@@ -30,6 +30,8 @@ use crate::shares::Share;
 
 /// A request may need the list of `Vary` fields, get a stale copy, and then a better one.
 const MOVES_MAX: usize = 3;
+/// A body of up to this size is late unless it has arrived whole, since its origin may hang after the head.
+const AWAITED_BYTES_MAX: u64 = 1 << 20;
 
 impl Context<'_> {
     pub(super) async fn lead(&mut self, lead: Lead, share: Option<Share>, is_polled: bool) -> Step {
@@ -120,15 +122,15 @@ impl Context<'_> {
         self.attempt.is_reload || self.request.behavior().serve_stale_after_seconds.is_some()
     }
 
-    /// Serves the stored copy if the head of the fill of `reader` is late, and that is allowed.
+    /// Serves the stored copy if the fill of `reader` is late, and that is allowed.
     async fn copy_if_late(&mut self, reader: &Reader) -> Option<Step> {
         let seconds = self.request.behavior().serve_stale_after_seconds;
         if let Some(seconds) = seconds.filter(|_| self.found.copy().is_some()) {
             // From the start of the fill, so that only the first request waits for an origin that hangs.
             let waited = self.world.host.now().since(reader.fill().began_at);
             let timeout = Duration::from_secs(seconds.into()).saturating_sub(waited);
-            if let Either::Left(_) = within(&*self.world.host, timeout, reader.head().boxed()).await
-            {
+            let response = reader.small_response(AWAITED_BYTES_MAX).boxed();
+            if let Either::Left(_) = within(&*self.world.host, timeout, response).await {
                 return None;
             }
             if let Some(step) = self.stale_after(Failure::TimedOut) {

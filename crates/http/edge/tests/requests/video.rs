@@ -58,6 +58,24 @@ fn only_the_first_player_waits_for_an_origin_that_hangs() {
 }
 
 #[test]
+fn an_origin_that_hangs_after_its_head_stops_no_player() {
+    let lab = video(json!(null));
+    lab.origin.on(PLAYLIST, Reply::new("", "old"));
+    lab.get("e1", PLAYLIST);
+    lab.wait(2);
+    let gate = Gate::default();
+    let reply = Reply::new("cache-control:max-age=60", "ne").then_wait(&gate).then("w");
+    lab.origin.on(PLAYLIST, reply);
+    let first = lab.get("e1", PLAYLIST);
+    lab.wait(3);
+    assert_eq!(first.body(), "old");
+    assert_eq!(lab.get("e1", PLAYLIST).body(), "old");
+    gate.open();
+    lab.wait(1);
+    assert_eq!(lab.get("e1", PLAYLIST).body(), "new");
+}
+
+#[test]
 fn a_purged_copy_does_not_stand_in_for_an_origin_that_hangs() {
     let lab = video(json!(null));
     lab.origin.on(PLAYLIST, Reply::new("", "old"));
