@@ -10,7 +10,8 @@ use super::signature::is_parameter;
 
 /// The signature that `target` begins with, and the rest. That is empty or begins with `/` or `?`.
 pub fn in_path(target: &str) -> Option<(&str, &str)> {
-    let rest = target.strip_prefix('/')?;
+    // Applications may join a base URL and a link with two slashes.
+    let rest = target.strip_prefix('/')?.trim_start_matches('/');
     // Some players escape each `=` and `&` in a path.
     let name_bytes = rest.bytes().position(|it| !it.is_ascii_alphabetic() && it != b'-')?;
     let (name, value) = rest.split_at(name_bytes);
@@ -75,6 +76,7 @@ mod tests {
             ("/Key-Pair-Id%3Dk%26Policy%3Da/a.ts", Some(("Key-Pair-Id%3Dk%26Policy%3Da", "/a.ts"))),
             ("/Policy=a?b=/c", Some(("Policy=a", "?b=/c"))),
             ("/Policy=a", Some(("Policy=a", ""))),
+            ("//Policy=a/a.ts", Some(("Policy=a", "/a.ts"))),
             ("/Policy/a.ts", None),
             ("/policy=a/a.ts", None),
             ("/1/Policy=a/a.ts", None),
