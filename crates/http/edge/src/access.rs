@@ -18,7 +18,7 @@ use serve::{World, origin};
 
 use crate::Edge;
 use crate::refusal::{Refusal, RuleAnswer};
-use crate::request::ViewerRequest;
+use crate::request::{SignatureSource, ViewerRequest};
 
 pub(crate) use signatures::Signatures;
 
@@ -82,6 +82,9 @@ pub(crate) fn country(
     let Some(viewer) = request.viewer.filter(|_| request.site().geo_restriction.is_some()) else {
         return Ok(());
     };
+    if matches!(request.sent.signature, SignatureSource::Waived) {
+        return Ok(());
+    }
     if !edge.ports.countries.are_known() {
         account.explain(|| "is unknown, since this node has no countries file".into());
         return Err(Refusal::Country);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
-use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_TYPE};
+use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_TYPE, LOCATION, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::playlist::{PLAYLIST_BYTES_MAX, Playlist};
 use model::{Url, Viewer};
@@ -53,6 +53,8 @@ pub fn warm<'a>(
         let try_again = [Failure::Overloaded, Failure::OverBudget]
             .into_iter()
             .any(|failure| says("cache-status", Refusal::Failed(failure).detail()));
+        let location = fields.get(LOCATION).filter(|_| is_playlist(url, fields));
+        let location = location.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
         let is_playlist = status == StatusCode::OK && is_playlist(url, fields);
         let (bytes, is_whole) = read(response).await;
         // A playlist's copy may be stale within a second, and still stands in for its origin.
@@ -64,6 +66,10 @@ pub fn warm<'a>(
         let problem = match () {
             () if !is_whole => "the response broke off".to_owned(),
             () if status >= StatusCode::BAD_REQUEST => format!("status {}", status.as_u16()),
+            () if let Some(location) = location => {
+                // Its query may have a signature.
+                format!("it redirects: warm {}", location.split('?').next().unwrap_or_default())
+            }
             () if is_playlist && playlist.is_none() => {
                 format!("not an HLS playlist of at most {} MiB", PLAYLIST_BYTES_MAX >> 20)
             }
@@ -77,6 +83,7 @@ pub fn warm<'a>(
 /// Its account is dropped, since it is no viewer's request.
 async fn send(edge: &Arc<Edge>, mut request: Request) -> Response {
     request.headers.metadata.is_background = true;
+    request.headers.remove(RANGE);
     let mut response =
         handle_as(edge, open_account(&edge.world, &request), request, Kind::Own).await;
     response.delivery.discard_account();

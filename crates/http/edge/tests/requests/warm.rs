@@ -36,3 +36,13 @@ fn only_the_references_of_a_playlist_leave_the_edge() {
         assert_eq!(warm(&lab, &target, "").playlist.map(|it| it.files), files, "{name}");
     }
 }
+
+#[test]
+fn a_playlist_is_warmed_whole_and_from_any_country_and_its_redirect_is_named() {
+    let only_germany = serde_json::json!({ "type": "whitelist", "locations": ["DE"] });
+    let lab = restricted(|site| site.geo_restriction = serde_json::from_value(only_germany).ok());
+    lab.origin.on("/video/a.m3u8", Reply::new("cache-control:max-age=60", "#EXTM3U\n0.ts\n"));
+    assert!(warm(&lab, "/video/a.m3u8", "range:bytes=0-").playlist.is_some());
+    lab.origin.on("/video/b.m3u8", Reply::status(301, "location:/video/a.m3u8", ""));
+    assert_eq!(warm(&lab, "/video/b.m3u8", "").problem, "it redirects: warm /video/a.m3u8");
+}

@@ -88,7 +88,7 @@ async fn countries(file: &Path, retry: &Retry, globals: &Globals) -> anyhow::Res
     let content = std::fs::read(file).with_context(|| file.display().to_string())?;
     let change = Change::new(Method::PUT, "/v1/countries").bytes(content.into());
     let receipt = retry.writer(&globals.admin).send(&change).await?.receipt()?;
-    globals.show(&receipt, || "imported the database of countries: all edges fetch it now")
+    globals.show(&receipt, || "imported the database of countries: all edges fetch it now\n")
 }
 
 /// The log remembers a refusal under its id, so each attempt is a change of its own. A retry of the

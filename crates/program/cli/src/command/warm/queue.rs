@@ -10,11 +10,15 @@ const DEPTH_MAX: usize = 3;
 /// URLs in all: about 300 MB.
 const URLS_MAX: usize = 1_000_000;
 
+/// Stands for the segment that a signed link has before the path.
+const SIGNATURE: &str = "/Policy=/";
+
 const LIVE: &str = "live playlists, whose segments are not warmed";
 const VARIABLES: &str = "playlists with EXT-X-DEFINE, whose URLs are not warmed";
 const OTHER_SERVER: &str = "on another host, or not valid, and not warmed";
 const TOO_MANY: &str = "playlists whose URLs are too many or nested too deeply, and not warmed";
-const ABSOLUTE: &str = "not relative, so a player with a signed link loses its signature";
+const ABSOLUTE: &str =
+    "not relative or above the root, so a player with a signed link loses its signature";
 const OUTSIDE: &str = "outside of the playlist's directory, so a signed link needs --resource";
 
 /// A URL to request.
@@ -55,6 +59,8 @@ impl Queue {
     /// Adds what the `playlist` of `job` names. `has_links` is its site's `signature_in_path`.
     pub(super) fn follow(&mut self, job: &Job, playlist: &Playlist, has_links: bool) {
         let Some(base) = Location::parse(&job.url) else { return };
+        let link = format!("{}{SIGNATURE}{}", base.server(), &base.path_and_query()[1..]);
+        let Some(link) = Location::parse(&link) else { return };
         let is_too_many = job.depth >= DEPTH_MAX || self.known() + playlist.files.len() > URLS_MAX;
         if playlist.has_variables || is_too_many {
             return self.note(if is_too_many { TOO_MANY } else { VARIABLES }, &job.url);
@@ -66,15 +72,17 @@ impl Queue {
         let directory = &root[..root.rfind('/').map_or(0, |at| at + 1)];
         let files = playlist.files.iter().map(|it| (it, true));
         for (reference, is_file) in files.chain(playlist.keys.iter().map(|it| (it, false))) {
-            let target = base.join(&model::url::escape(reference.as_bytes(), b" "));
+            let reference = model::url::escape(reference.as_bytes(), b" ");
+            let target = base.join(&reference);
             let Some(target) = target.filter(|it| it.authority == base.authority) else {
                 if is_file {
-                    self.note(OTHER_SERVER, reference);
+                    self.note(OTHER_SERVER, &reference);
                 }
                 continue;
             };
             let url = target.server() + target.path_and_query();
-            let is_relative = !reference.starts_with('/') && Location::parse(reference).is_none();
+            let is_relative =
+                link.join(&reference).is_some_and(|it| it.path_and_query().starts_with(SIGNATURE));
             if has_links && !(is_relative && url.starts_with(directory)) {
                 self.note(if is_relative { OUTSIDE } else { ABSOLUTE }, &url);
             }
@@ -106,6 +114,11 @@ mod tests {
         let urls = Vec::from_iter(std::iter::from_fn(|| Some(queue.pop()?.url)));
         let notes = queue.notes.into_iter().map(|(why, urls)| (why, String::from_iter(urls)));
         (urls, notes.collect())
+    }
+
+    #[test]
+    fn a_url_that_climbs_above_the_root_loses_the_signature() {
+        assert_eq!(follow("../../1/a.ts").1, [(ABSOLUTE, "https://v.example/1/a.ts".to_owned())]);
     }
 
     #[test]
