@@ -59,6 +59,8 @@ first.shoal("import", "countries", "countries.csv")
 print("a machine that joins needs no file")
 second = first.mesh.serve().ready()
 assert key_ids([second, first]) == {"FIRST"}
+assert "no country" not in second.log(), "it was ready before it had the database"
+
 
 print("a new key is in use at once, and the old one can be rolled back to")
 Path("bucket.key").write_text(f"SECOND:{SECRET}\n")
@@ -72,7 +74,7 @@ print("a damaged database is refused, and a new one replaces the last")
 Path("broken.csv").write_text("127.0.0.0/8,FR\n127.0/8,DE\n")
 assert "line 2" in second.shoal("import", "countries", "broken.csv", succeeds=False)
 refused = requests.put(f"http://{second.admin}/v1/countries", Path("broken.csv").read_bytes())
-assert refused.status_code == 422 and "line 2" in refused.text, refused.text
+assert refused.status_code == 400 and "line 2" in refused.text, refused.text
 assert statuses(nodes) == {200}
 Path("countries.csv").write_text("127.0.0.0/8,FR\n")
 second.shoal("import", "countries", "countries.csv")

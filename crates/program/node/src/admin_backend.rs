@@ -234,7 +234,7 @@ impl manage::Process for Backend {
 
     fn keep_countries(&self, content: manage::Upload) -> BoxFuture<'_, Result<Digest, Error>> {
         let kept = self.services.needs.files.receive(content, crate::countries::check);
-        kept.map_err(|error| unacceptable(format!("body: {error:#}"))).boxed()
+        kept.map_err(|error| Error::Invalid(format!("body: {error:#}"))).boxed()
     }
 
     fn verify_disk(&self, disk: u64, part: u64) -> BoxFuture<'_, Result<Verified, Error>> {

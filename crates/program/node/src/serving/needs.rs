@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -28,7 +30,9 @@ use crate::serving::countries::Atlas;
 /// The least and the longest pause between two rounds, and that while a file is missing.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY: Duration = Duration::from_secs(1);
+/// A node that has just joined knows no live peer yet. After so many rounds, it is ready anyway.
+const FIRST_ROUNDS: u32 = 15;
 
 /// What sites need of this node.
 pub(crate) struct Needs {
@@ -37,8 +41,9 @@ pub(crate) struct Needs {
     atlas: Arc<Atlas>,
     follow: Arc<Follow>,
     nodes: Arc<dyn Nodes>,
-    /// The keys that were not to be had in the last round; `None` before the first.
-    missing: Mutex<Option<Vec<Digest>>>,
+    /// The keys that were not to be had in the last round.
+    missing: Mutex<Vec<Digest>>,
+    has_started: AtomicBool,
 }
 
 impl Needs {
@@ -52,22 +57,23 @@ impl Needs {
         let files = files.with_context(|| format!("{}: mesh-files", config.data_dir.display()))?;
         let files = Arc::new(files);
         let node_key = config.origins.credentials()?;
-        Ok(Arc::new(Needs { files, node_key, atlas, follow, nodes, missing: Mutex::default() }))
+        let (missing, has_started) = Default::default();
+        Ok(Arc::new(Needs { files, node_key, atlas, follow, nodes, missing, has_started }))
     }
 
     pub(crate) fn lacking(&self) -> Vec<Need> {
         let countries = (!self.atlas.are_known()).then_some(Need::Countries);
         let node_key = self.node_key.current().is_err().then_some(Need::NodeKey);
-        let mut keys = self.missing.lock().clone().unwrap_or_default();
+        let mut keys = self.missing.lock().clone();
         keys.retain(|digest| !self.files.has(*digest));
         countries.into_iter().chain(node_key).chain(keys.into_iter().map(Need::of_key)).collect()
     }
 
-    /// Whether it has not yet tried to fetch what it cannot do without. Only that delays its
+    /// Whether it has just started, and lacks what it cannot do without. Only that delays its
     /// readiness: a file that no node has must not take the other sites out of a load balancer.
     pub(crate) fn is_starting(&self) -> bool {
         let state = self.follow.replica.state();
-        self.missing.lock().is_none()
+        !self.has_started.load(Relaxed)
             && (state.countries().is_some() && !self.atlas.are_known()
                 || state.bucket_keys().into_iter().any(|it| !self.files.has(it)))
     }
@@ -75,13 +81,13 @@ impl Needs {
     /// Runs for as long as the node does.
     pub(crate) async fn keep(self: Arc<Self>) {
         let replica = &self.follow.replica;
+        let mut rounds = 0_u32;
         loop {
             let seen = replica.applied();
-            let pause = match (self.round().await, self.missing.lock().is_some()) {
-                (true, _) => PAUSE_MAX,
-                (false, true) => RETRY,
-                (false, false) => Duration::ZERO,
-            };
+            rounds = rounds.saturating_add(self.follow.is_caught_up().into());
+            let is_complete = self.round().await;
+            self.has_started.fetch_or(is_complete || rounds >= FIRST_ROUNDS, Relaxed);
+            let pause = if is_complete { PAUSE_MAX } else { RETRY };
             sleep(PAUSE_MIN).await;
             let changed = replica.changed().until(|| (replica.applied() != seen).then_some(()));
             select(changed, pin!(sleep(pause))).await;
@@ -117,9 +123,7 @@ impl Needs {
         if let Ok(Err(error)) = settled.await {
             tracing::warn!("the mesh's database of countries is not used: {error:#}");
         }
-        if is_current {
-            *self.missing.lock() = Some(missing);
-        }
+        *self.missing.lock() = missing;
         is_complete
     }
 
