@@ -45,7 +45,12 @@ impl CacheRequest {
     pub(crate) fn variant_with(&self, fields: &[HeaderName], head: &Head) -> CacheKey {
         let slot = (head.status == StatusCode::OK && self.has_slots(fields))
             .then(|| Accepted::of(&self.headers).slot_of(&head.headers, self.slice.is_some()));
-        match slot.flatten().filter(|slot| self.slots().any(|it| it == *slot)) {
+        // Some players offer no compression, and buckets often do not know the types of segments.
+        let is_for_players = self.behavior().prefetch_segments;
+        let widened = |slot| {
+            if is_for_players && slot == Slot::Identity { Slot::IdentityForAll } else { slot }
+        };
+        match slot.flatten().map(widened).filter(|slot| self.slots().any(|it| it == *slot)) {
             Some(slot) => slot.key(&self.base_key(fields, &self.headers)),
             None => self.variant_by(fields, &self.headers),
         }

@@ -106,6 +106,16 @@ fn players_on_all_pages_share_a_copy_if_the_edge_answers_cors() {
 }
 
 #[test]
+fn a_copy_for_a_player_without_compression_serves_browsers() {
+    let lab = video(json!(null));
+    lab.configure(|site| site.default_cache_behavior.prefetch_segments = true);
+    lab.origin.on("/init", Reply::new("vary:Accept-Encoding", "0"));
+    lab.get("e1", "/init");
+    assert_eq!(lab.ask("e1", Ask::get("/init").with("accept-encoding:gzip")).body(), "0");
+    assert_eq!(lab.origin.count(), 1);
+}
+
+#[test]
 fn blocking_reloads_with_cookies_share_their_fetches() {
     const RELOAD: &str = "/1/main.m3u8?_HLS_msn=7&_HLS_part=1";
     for headers in ["", "cache-control:max-age=12", "cache-control:public, max-age=12"] {
