@@ -331,6 +331,8 @@ impl CacheRequest {
         if found.anonymous.is_ok()
             && policy::prefetch::is_prefetch(self.behavior(), &self.headers)
             && caching::may_be_unfinished(response, found.states_lifetime)
+            // A bucket shows an object only when it is complete.
+            && self.resolved.distribution.origins_of(self.behavior()).any(|it| it.access.is_none())
         {
             return Storability::never(Unstorable::Partial);
         }

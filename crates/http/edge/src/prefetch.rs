@@ -49,7 +49,9 @@ pub(crate) fn next(edge: &Arc<Edge>, request: &CacheRequest) {
 fn request_after(edge: &Arc<Edge>, request: &CacheRequest) -> Option<Box<CacheRequest>> {
     // Players that seek in one large file do not want another.
     let is_whole = request.headers.get(RANGE).is_none_or(|range| range == "bytes=0-");
-    let is_wanted = is_whole && request.method == Method::GET;
+    // `shoal warm` names each segment itself.
+    let is_wanted =
+        is_whole && request.method == Method::GET && !request.headers.metadata.is_background;
     let path = prefetch::next(&request.resolved.requested_url.path).filter(|_| is_wanted)?;
     let scheme = if policy::came_with_tls(&request.headers) { Scheme::Https } else { Scheme::Http };
     let parent = Parent {

@@ -46,3 +46,11 @@ fn a_playlist_is_warmed_whole_and_from_any_country_and_its_redirect_is_named() {
     lab.origin.on("/video/b.m3u8", Reply::status(301, "location:/video/a.m3u8", ""));
     assert_eq!(warm(&lab, "/video/b.m3u8", "").problem, "it redirects: warm /video/a.m3u8");
 }
+
+#[test]
+fn warming_starts_no_prefetch() {
+    let behavior = serde_json::json!({ "prefetch_segments": true });
+    let lab = Lab::with_keys(serde_json::json!({}), behavior);
+    lab.origin.on("/0.ts", Reply::new("cache-control:max-age=60", "0"));
+    assert_eq!((warm(&lab, "/0.ts", "").problem.as_str(), lab.origin.count()), ("", 1));
+}
