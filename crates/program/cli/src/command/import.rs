@@ -11,7 +11,9 @@ use clap::Subcommand;
 use gateway::Certificate;
 use http::Method;
 use machine::Machine;
-use manage::view::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
+use manage::view::{
+    Capabilities, CertificateReceipt, CertificateRequest, CertificateStatus, Certificates,
+};
 use model::CertificateName;
 use terminal::output;
 
@@ -88,7 +90,27 @@ async fn countries(file: &Path, retry: &Retry, globals: &Globals) -> anyhow::Res
     let content = std::fs::read(file).with_context(|| file.display().to_string())?;
     let change = Change::new(Method::PUT, "/v1/countries").bytes(content.into());
     let receipt = retry.writer(&globals.admin).send(&change).await?.receipt()?;
-    globals.show(&receipt, || "imported the database of countries: all edges fetch it now\n")
+    let text = match &edges_without_countries(globals).await[..] {
+        [] => "imported the database of countries\n".to_owned(),
+        edges => {
+            format!("imported the database of countries; still fetching it: {}\n", edges.join(", "))
+        }
+    };
+    globals.show(&receipt, || text)
+}
+
+/// Waits a while until all edges have a database. Only advice is missing if this fails.
+async fn edges_without_countries(globals: &Globals) -> Vec<String> {
+    let mut looks = DELIVERY.as_millis() / LOOK_EVERY.as_millis();
+    loop {
+        let has = globals.admin.get::<Capabilities>("/v1/capabilities", DEADLINE).await;
+        let edges = has.map(|it| it.edges_without_countries).unwrap_or_default();
+        if edges.is_empty() || looks == 0 {
+            return edges;
+        }
+        looks -= 1;
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
 }
 
 /// The log remembers a refusal under its id, so each attempt is a change of its own. A retry of the
