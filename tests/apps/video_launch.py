@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -71,7 +72,6 @@ def apply_guide(mesh, bucket):
     Path("countries.csv").write_text(COUNTRIES)
     mesh.shoal("import", "countries", "countries.csv", node="node-3")
     mesh.shoal("apply", "video.toml")
-    kit.until("all edges have the countries", lambda: "countr" not in mesh.shoal("status"))
 
 
 def play(source, *options):
@@ -141,7 +141,7 @@ def main(testbed, state):
             viewers += [
                 pool.submit(watch, at(it, title), all_have_left) for it in ["node-2", "node-3"]
             ]
-            assert studio.play_in_chromium(page, title, mesh.edges["node-3"]) == "played"
+            studio.play_in_chromium(page, title, mesh.edges["node-3"])
             play(at("node-3", live), "-t", "4")
 
             mesh.join()
@@ -158,7 +158,7 @@ def main(testbed, state):
             time.sleep(10)
             bucket.kill()
             back_at = time.monotonic() + OUTAGE_SECONDS
-            assert studio.play_in_chromium(page, title, mesh.edges["node-4"]) == "played"
+            studio.play_in_chromium(page, title, mesh.edges["node-4"])
             time.sleep(max(0, back_at - time.monotonic()))
             bucket.start()
 
@@ -174,8 +174,9 @@ def main(testbed, state):
         assert all(viewer.result() > 0 for viewer in viewers)
         assert intruders.result() == set(mesh.edges)
 
-    sent = bucket.sent()
-    assert {it: sent[it] for it in segments} == dict.fromkeys(segments, 1), sent
+    sent = Counter(it["api"]["object"] for it in bucket.reads())
+    reads = [f"{it['time']} {it['remotehost']} {it['api']['object']}" for it in bucket.reads()]
+    assert {it: sent[it] for it in segments} == dict.fromkeys(segments, 1), "\n".join(reads)
     afterwards = json.loads(mesh.shoal("top", "--by", "node", "--last", "30d", "--json"))
     problems = {it["id"] for it in afterwards["problems"]}
     assert {"down/node-1", "origin/video/origin"} <= problems, afterwards["problems"]

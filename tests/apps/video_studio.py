@@ -5,7 +5,6 @@ import os
 import subprocess
 import threading
 import time
-from collections import Counter
 from contextlib import suppress
 from pathlib import Path
 
@@ -99,12 +98,11 @@ class Bucket:
     def put(self, file, content):
         self.s3.put_object(Bucket="videos", Key=str(file), Body=content)
 
-    def sent(self):
-        """How often it has sent each object."""
-        lines = [line for request in self.audit.requests for line in request.body.splitlines()]
-        calls = [json.loads(line).get("api", {}) for line in lines]
-        reads = [it for it in calls if it.get("name") == "GetObject"]
-        return Counter(it["object"] for it in reads if it["statusCode"] in (200, 206))
+    def reads(self):
+        """The entries of its audit log in which it has sent an object."""
+        entries = [json.loads(line) for it in self.audit.requests for line in it.body.splitlines()]
+        reads = [it for it in entries if it.get("api", {}).get("name") == "GetObject"]
+        return [it for it in reads if it["api"]["statusCode"] in (200, 206)]
 
 
 def publish_title(bucket, directory):
@@ -161,7 +159,8 @@ def play_in_chromium(page, link, edge):
             kit.until("Chromium has played", lambda: any(it.body for it in page.requests))
         finally:
             browser.terminate()
-    return next(it.body for it in page.requests if it.body).decode()
+    result = next(it.body for it in page.requests if it.body).decode()
+    assert result == "played", result
 
 
 def serve_page():

@@ -156,6 +156,7 @@ fn replace_paths(table: &mut Table, directory: &Path) {
             Value::String(name) if ["tsig.key", "route53.credentials"].contains(&name.as_str()) => {
                 *value = path(directory, name.trim_start_matches("route53."));
             }
+            Value::String(name) if name == "bucket.key" => *value = path(directory, "credentials"),
             // `certificate = "auto"` is no path.
             Value::String(text) if text.contains(['/', '.']) => {
                 if let Some((_, file)) = STAND_INS.iter().find(|(name, _)| *name == key.as_str()) {

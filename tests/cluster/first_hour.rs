@@ -70,7 +70,7 @@ fn nothing_is_accepted_and_then_ignored() {
         node.start(&format!("--origin 1 {}", node.ports())).await?;
         let list = "[[redirect_list]]\nname = 'm'\nredirects = [{ from = '/a', to = '/b' }]";
         for (keys, expected) in [
-            ("rules = [{ when.country = 'DE', block = true }]", "set http.countries_file"),
+            ("rules = [{ when.country = 'DE', block = true }]", "shoal import countries"),
             (list, "no site uses it"),
         ] {
             let (code, said) = apply(&node, keys, "").await?;

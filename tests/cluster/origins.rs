@@ -44,7 +44,7 @@ async fn a_region_is_warmed_and_its_viewers_do_not_reach_the_origin() -> Result<
         let one = said.origins.first().context("no origin")?;
         ensure!(said.silent.is_empty() && one.shield == "us", "{said:?}");
         ensure!(one.requests.origin == reached && one.avoided_by.is_empty(), "{said:?}");
-        ensure!(one.requests.viewers >= 2 * URLS as u64, "{said:?}");
+        ensure!(one.requests.viewers == URLS as u64, "warming is counted: {said:?}");
         Ok(())
     })
     .await?;
