@@ -58,7 +58,8 @@ pub(crate) fn ignore_cookies(request: &mut ViewerRequest) -> Vec<(HeaderName, He
 }
 
 /// Moves `Origin` to `sent` if one copy is to serve every page: where the edge answers CORS for the
-/// origin, and if it is the site's own in the request for a versioned file.
+/// origin, and if it is the site's own in the request for a versioned file. Likewise for a header
+/// that only some players send.
 pub(crate) fn ignore_origin(
     request: &mut ViewerRequest,
     sent: &mut Vec<(HeaderName, HeaderValue)>,
@@ -74,6 +75,11 @@ pub(crate) fn ignore_origin(
         || files.is_on() && is_own()
     {
         sent.extend(headers.remove(ORIGIN).map(|line| (ORIGIN, line)));
+    }
+    if behavior.prefetch_segments {
+        // ffmpeg and ExoPlayer send it with every request, in case that is for a radio stream.
+        let name = HeaderName::from_static("icy-metadata");
+        sent.extend(headers.remove(&name).map(|line| (name, line)));
     }
 }
 

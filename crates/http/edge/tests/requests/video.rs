@@ -106,11 +106,11 @@ fn players_on_all_pages_share_a_copy_if_the_edge_answers_cors() {
 }
 
 #[test]
-fn a_copy_for_a_player_without_compression_serves_browsers() {
+fn a_copy_for_ffmpeg_serves_browsers() {
     let lab = video(json!(null));
     lab.configure(|site| site.default_cache_behavior.prefetch_segments = true);
     lab.origin.on("/init", Reply::new("vary:Accept-Encoding", "0"));
-    lab.get("e1", "/init");
+    lab.ask("e1", Ask::get("/init").with("icy-metadata:1"));
     assert_eq!(lab.ask("e1", Ask::get("/init").with("accept-encoding:gzip")).body(), "0");
     assert_eq!(lab.origin.count(), 1);
 }
