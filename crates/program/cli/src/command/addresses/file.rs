@@ -30,8 +30,8 @@ const ADDRESS_KEYS: [&str; 11] = [
 ];
 
 const HEADINGS: [&str; 6] = ["ip", "ip address", "address", "cidr", "prefix", "network"];
-/// Of a column that follows the addresses, and has the lengths of their prefixes.
-const LENGTH_HEADINGS: [&str; 6] = ["prefix", "prefix length", "length", "mask", "cidr", "bits"];
+/// Of a further column that has the lengths of the prefixes.
+const LENGTH_HEADINGS: [&str; 5] = ["prefix", "prefix length", "mask", "netmask", "cidr"];
 const FORMAT: Format = Format {
     delimiters: b"\t,;",
     is_value,
@@ -83,8 +83,10 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
 /// The addresses of a list or table. A row that may mean more than is read from it is an error.
 fn rows(text: &str) -> anyhow::Result<Vec<Prefix>> {
     // Spamhaus begins comments with a semicolon. In a table, that follows an empty cell.
-    let is_plain = |line: &str| !line.contains(';') && (FORMAT.is_certain)(line);
-    let has_comments = text.starts_with("; ") || text.lines().any(is_plain);
+    let is_plain = |it: &str| (FORMAT.is_certain)(it) && (!it.contains(';') || it.contains(" ;"));
+    let is_header = |it: &str| it.contains(';') && (FORMAT.is_header)(&it.split(';').collect());
+    let mut lines = text.lines().take_while(|it| !is_header(it));
+    let has_comments = text.starts_with("; ") || lines.any(is_plain);
     let lines = text.lines().map(|it| if has_comments && it.starts_with(';') { "" } else { it });
     let text = Vec::from_iter(lines).join("\n");
     let table = Table::of(&text, FORMAT);
@@ -97,8 +99,11 @@ fn rows(text: &str) -> anyhow::Result<Vec<Prefix>> {
         );
     }
     let column = table.column(|_| false);
-    let is_length = |it: &str| LENGTH_HEADINGS.iter().any(|name| it.eq_ignore_ascii_case(name));
-    let has_lengths = table.header.get(column + 1).is_some_and(is_length);
+    let is_length = |it: &str| {
+        LENGTH_HEADINGS.iter().any(|name| it.replace(['_', '-'], " ").eq_ignore_ascii_case(name))
+    };
+    let lengths =
+        table.header.iter().enumerate().position(|(at, it)| at != column && is_length(it));
     let mut all = Vec::new();
     for cells in table.rows() {
         let (number, cells) = cells?;
@@ -113,9 +118,11 @@ fn rows(text: &str) -> anyhow::Result<Vec<Prefix>> {
             "line {number}: it has an address in another column: keep all in one"
         );
         if !is_skipped {
+            let length =
+                lengths.and_then(|at| cells.get(at)).unwrap_or_default().trim_start_matches('/');
             let is_split =
-                has_lengths && cells.get(column + 1).is_some_and(|it| it.parse::<u8>().is_ok());
-            let line = if is_split { line.replacen(',', "/", 1) } else { line };
+                !cells[column].contains('/') && !length.is_empty() && !length.contains('/');
+            let line = if is_split { format!("{}/{length}", &cells[column]) } else { line };
             let line = line.split('#').next().unwrap_or_default();
             all.extend(row(line).with_context(|| format!("line {number}"))?);
         }
@@ -277,6 +284,7 @@ mod tests {
             "ipv4,name,ipv6\n192.0.2.1,a,2001:db8::1",
             "192.0.2.1 to 192.0.2.9",
             "0.0.0.0 bad.example",
+            "network,prefix\n10.0.0.0,8.0",
         ] {
             assert!(parse(text).is_err(), "{text}");
         }
@@ -289,6 +297,9 @@ mod tests {
             ("192.0.2.0 – 192.0.2.7", "192.0.2.0/29"),
             ("192.0.2.0/24 198.51.100.0/24 ; two", "192.0.2.0/24\n198.51.100.0/24"),
             ("192.0.2.1 // office", "192.0.2.1"),
+            ("network,name,prefix_length\n10.0.0.0,a,/8\n11.0.0.0/8,b,8", "10.0.0.0/8\n11.0.0.0/8"),
+            ("name;ip\na;192.0.2.1\n;192.0.2.3\nb;192.0.2.5", "192.0.2.1\n192.0.2.3\n192.0.2.5"),
+            (";note\n192.0.2.0/24 ; SBL1\n;198.51.100.0/24 ; SBL2", "192.0.2.0/24"),
         ] {
             assert_eq!(parse(text).unwrap(), parse(expect).unwrap(), "{text}");
         }
