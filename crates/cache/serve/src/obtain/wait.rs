@@ -31,7 +31,7 @@ use crate::shares::Share;
 /// A request may need the list of `Vary` fields, get a stale copy, and then a better one.
 const MOVES_MAX: usize = 3;
 /// A body of up to this size is late unless it has arrived whole, since its origin may hang after the head.
-const AWAITED_BYTES_MAX: u64 = 1 << 20;
+const AWAITED_BYTES_MAX: u64 = 32 << 20;
 
 impl Context<'_> {
     pub(super) async fn lead(&mut self, lead: Lead, share: Option<Share>, is_polled: bool) -> Step {
