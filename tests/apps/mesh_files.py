@@ -76,6 +76,7 @@ assert "line 2" in second.shoal("import", "countries", "broken.csv", succeeds=Fa
 refused = requests.put(f"http://{second.admin}/v1/countries", Path("broken.csv").read_bytes())
 assert refused.status_code == 400 and "line 2" in refused.text, refused.text
 assert statuses(nodes) == {200}
+assert "needs the database" in first.shoal("delete", "countries", "default", succeeds=False)
 Path("countries.csv").write_text("127.0.0.0/8,FR\n")
 second.shoal("import", "countries", "countries.csv")
 kit.until("all edges have the new database", lambda: statuses(nodes) == {403})

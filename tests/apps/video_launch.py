@@ -179,7 +179,7 @@ def main(testbed, state):
     assert {it: sent[it] for it in segments} == dict.fromkeys(segments, 1), "\n".join(reads)
     afterwards = json.loads(mesh.shoal("top", "--by", "node", "--last", "30d", "--json"))
     problems = {it["id"] for it in afterwards["problems"]}
-    assert {"down/node-1", "origin/video/origin"} <= problems, afterwards["problems"]
+    assert {"down/region/home", "origin/video/origin"} <= problems, afterwards["problems"]
     machines = afterwards["ranking"]["values"]
     assert {it["name"] for it in machines} == {"node-2", "node-3", "node-4"}, machines
     assert all(it["bytes"] > 0 and it["peer_bytes"] > 0 for it in machines), machines

@@ -9,6 +9,7 @@ use control::{Change, State};
 use model::mesh_settings::CountriesFile;
 use model::origin::{OriginAccess, SecretValue};
 use model::purging::Digest;
+use model::resource::Kind;
 use model::{FieldValue, Need};
 use wire::files::KeepBucketKeys;
 
@@ -112,6 +113,19 @@ impl Session {
             }
         }
         lacking
+    }
+}
+
+/// Refuses `changes` that delete the database of countries while a site needs one.
+pub(crate) fn keep_needed_countries(state: &State, changes: &[Change]) -> Result<(), Error> {
+    let deletes = |it: &Change| it.kind() == Kind::Countries && it.document().is_none();
+    let user = || state.distributions().find(|site| site.needs_countries());
+    match changes.iter().any(deletes).then(user).flatten() {
+        None => Ok(()),
+        Some(site) => Err(Error::Invalid(format!(
+            "the site {} needs the database of countries: change the site first",
+            site.name
+        ))),
     }
 }
 

@@ -159,6 +159,7 @@ impl Session {
         let mut batch = Batch { changes, purges, ..Batch::default() };
         // First, since errors and warnings tell something about the resources.
         state.authorize_batch(&self.token, &batch)?;
+        files::keep_needed_countries(&state, &batch.changes)?;
         // `prepare` leaves only their digests.
         let credentials = dns::credentials(&batch.changes);
         let keys = files::clear_keys(&batch.changes);

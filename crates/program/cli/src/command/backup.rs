@@ -109,7 +109,8 @@ pub(super) fn count(kinds: impl Iterator<Item = Kind>) -> BTreeMap<Kind, u64> {
 pub(super) fn lines(counts: &BTreeMap<Kind, u64>) -> String {
     let line =
         |(kind, count): (&Kind, &u64)| format!("  {}: {}\n", kind.noun(), units::grouped(*count));
-    counts.iter().map(line).collect()
+    // A backup has only the digest of that.
+    counts.iter().filter(|(kind, _)| **kind != Kind::Countries).map(line).collect()
 }
 
 fn summary(backup: &Backup, counts: &BTreeMap<Kind, u64>) -> String {

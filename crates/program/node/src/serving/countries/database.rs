@@ -56,12 +56,20 @@ impl Database {
         Ok(Database(reader))
     }
 
-    /// Follows every branch of the tree to its record.
+    /// Follows every branch of the tree to its record, and reads the country there.
     pub(super) fn check(&self) -> anyhow::Result<()> {
-        let whole = self
-            .0
-            .networks(Default::default())?
-            .try_for_each(|record| record?.decode_path::<IgnoredAny>(&[Key("country")]).map(drop));
+        let whole = self.0.networks(Default::default())?.try_for_each(|record| {
+            let record = record?;
+            record.decode_path::<IgnoredAny>(&[Key("country")])?;
+            // Vendors write an unknown country as nothing, or as a dash.
+            let has_code = |path: &&[PathElement]| {
+                matches!(record.decode_path::<IgnoredAny>(path), Ok(Some(_)))
+                    && !matches!(record.decode_path(path), Ok(Some("" | "-")))
+            };
+            let is_read = country(&record).is_some() || !COUNTRY_PATHS[..3].iter().any(has_code);
+            ensure!(is_read, "a record has a country code that is not valid");
+            Ok(())
+        });
         whole.context("the database is damaged: download and unpack it again")
     }
 
@@ -163,6 +171,17 @@ pub(super) mod tests {
         ] {
             let city = Database::open(database(&record)).unwrap().city(KNOWN.into());
             assert_eq!(city, Some((Place::at(47.5, 8.5), 1)), "{record:x?}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_code_is_found_behind_a_good_one() {
+        let good = nested("US");
+        for (code, is_whole) in [("DE", true), ("", true), ("f1", false)] {
+            let mut content = database(&[good.clone(), nested(code)].concat());
+            // The branch for a clear bit leads to the first record, and the other to the second.
+            (content[2], content[5]) = (17, 17 + good.len() as u8);
+            assert_eq!(Database::open(content).unwrap().check().is_ok(), is_whole, "{code}");
         }
     }
 
