@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
-use rcgen::KeyPair;
+use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use tempfile::TempDir;
 use toml::{Table, Value};
 
@@ -182,7 +182,7 @@ fn stand_ins() -> Result<TempDir> {
     let directory = tempfile::tempdir()?;
     certify(directory.path(), "tls", &["shop.example"])?;
     for (name, content) in [
-        ("public.pem", KeyPair::generate()?.public_key_pem().as_str()),
+        ("public.pem", KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?.public_key_pem().as_str()),
         ("secret", "0123456789abcdefghijklmnopqrstuvwxyzABCD"),
         ("url", "https://hooks.example/a"),
         ("tsig.key", "key shoal { algorithm hmac-sha256; secret \"c2VjcmV0\"; };\n"),
