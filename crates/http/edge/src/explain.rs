@@ -11,7 +11,6 @@ use http::{HeaderMap, HeaderValue, Method, Version};
 use model::evidence::{self, KeyPart};
 use model::explanation::{Decision, ForwardedRequest, NotCached};
 use model::{Url, Viewer};
-use policy::Scheme;
 use ports::account::{Record, Source, Verdict};
 use ports::resolved::Resolved;
 use ports::{Account, Body, Channel, Functions};
@@ -22,6 +21,7 @@ use crate::decision::PassReason;
 use crate::exchange::{handle_as, open_account};
 use crate::prediction::{Action, Assumptions, Forward, Prediction, Route, predict, sandbox};
 use crate::request::{Io, Kind};
+use crate::warm::scheme;
 use crate::{Edge, rules, warm};
 
 /// Stands for a viewer who is in no list (RFC 5737).
@@ -95,10 +95,6 @@ pub fn trace<'a>(
 
 fn is_location_of(url: &Url, location: &HeaderValue) -> bool {
     *location == url.target || *location == url.to_string()
-}
-
-pub(crate) fn scheme(url: &Url) -> Scheme {
-    if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https }
 }
 
 fn viewer_request(request: &ExplainRequest, url: &Url) -> Option<Request> {

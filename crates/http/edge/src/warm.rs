@@ -10,14 +10,13 @@ use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_TYPE, LOCATION, RANGE
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::playlist::{PLAYLIST_BYTES_MAX, Playlist};
 use model::{Url, Viewer};
-use ports::{Body, Channel, Chunk};
+use ports::{Body, Channel, Chunk, Scheme};
 use serve::{Request, Response};
 use wire::exchange::Failure;
 use wire::origins::Warmed;
 
 use crate::Edge;
 use crate::exchange::{handle_as, open_account};
-use crate::explain::scheme;
 use crate::refusal::Refusal;
 use crate::request::Kind;
 
@@ -131,6 +130,10 @@ pub(crate) fn request(method: Method, url: &Url, headers: &HeaderMap) -> Request
         viewer: Viewer::at(Ipv6Addr::LOCALHOST.into()),
         interim: None,
     }
+}
+
+pub(crate) fn scheme(url: &Url) -> Scheme {
+    if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https }
 }
 
 /// Reads a response to its end; returns the bytes of its body, and whether it was complete.

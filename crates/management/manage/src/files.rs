@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use control::{Change, State};
-use model::mesh_settings::CountriesFile;
+use model::definitions::CountriesFile;
 use model::origin::{OriginAccess, SecretValue};
 use model::purging::Digest;
 use model::resource::Kind;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::definition_name::DefinitionName;
 use crate::name::Invalid;
 use crate::name_pattern::NamePattern;
+use crate::purging::Digest;
 use crate::real_time_log::RealTimeLogConfig;
 use crate::site_key::SiteKey;
 
@@ -91,6 +92,14 @@ pub struct FieldLevelEncryption {
 pub struct OriginAccessControl {
     /// Its id.
     pub name: DefinitionName,
+}
+
+/// The database of countries or cities. Nodes fetch its content from each other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CountriesFile {
+    /// [`Digest::of_file`].
+    pub blake3: Digest,
 }
 
 /// How a body with fields is written.

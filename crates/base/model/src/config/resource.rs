@@ -21,7 +21,9 @@ use crate::address_set::AddressSet;
 use crate::certificate::{CertificateName, NamedCertificate};
 use crate::certificate_authority::CertificateAuthority;
 use crate::definition_name::DefinitionName;
-use crate::definitions::{FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl};
+use crate::definitions::{
+    CountriesFile, FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl,
+};
 use crate::distribution::Distribution;
 use crate::dns_provider::DnsProvider;
 use crate::function::{FunctionStages, Store};
@@ -32,7 +34,7 @@ use crate::limits::routing::DNS_PROVIDERS_MAX;
 use crate::limits::rules::{ADDRESS_SETS_MAX, REDIRECT_LISTS_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
 use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
-use crate::mesh_settings::{CountriesFile, MeshSettings};
+use crate::mesh_settings::MeshSettings;
 use crate::misfit::Misfit;
 use crate::name::{DistributionName, Invalid};
 use crate::notification::Notification;

@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::purging::Digest;
-
 /// The settings of a mesh.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
@@ -12,12 +10,4 @@ pub struct MeshSettings {
     /// Whether a node that is only an edge must show its caller's token to change anything but its
     /// own membership, certificate orders and cached content.
     pub require_tokens: bool,
-}
-
-/// The database of countries or cities. Nodes fetch its content from each other.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CountriesFile {
-    /// [`Digest::of_file`].
-    pub blake3: Digest,
 }

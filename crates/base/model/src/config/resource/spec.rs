@@ -6,7 +6,9 @@ use crate::address_set::AddressSet;
 use crate::certificate::NamedCertificate;
 use crate::certificate_authority::CertificateAuthority;
 use crate::definition_name::DefinitionName;
-use crate::definitions::{FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl};
+use crate::definitions::{
+    CountriesFile, FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl,
+};
 use crate::distribution::Distribution;
 use crate::dns_provider::DnsProvider;
 use crate::function::{EdgeFunctions, FunctionStages, Store};
@@ -14,7 +16,7 @@ use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_
 use crate::limits::functions::CODE_BYTES_MAX;
 use crate::limits::rules::FIXED_ADDRESSES_MAX;
 use crate::limits::secrets::CERTIFICATE_BYTES_MAX;
-use crate::mesh_settings::{CountriesFile, MeshSettings};
+use crate::mesh_settings::MeshSettings;
 use crate::misfit::Misfit;
 use crate::notification::Notification;
 use crate::real_time_log::RealTimeLogConfig;
