@@ -118,7 +118,7 @@ impl Session {
 
 /// Refuses `changes` that delete the database of countries while a site needs one.
 pub(crate) fn keep_needed_countries(state: &State, changes: &[Change]) -> Result<(), Error> {
-    let deletes = |it: &Change| it.kind() == Kind::Countries && it.document().is_none();
+    let deletes = |it: &Change| it.key().kind() == Kind::Countries && it.document().is_none();
     let user = || state.distributions().find(|site| site.needs_countries());
     match changes.iter().any(deletes).then(user).flatten() {
         None => Ok(()),
