@@ -42,7 +42,8 @@ class Round:
 def fill(row: Row, server: Server, origin: Origin) -> None:
     """Requests each of the row's objects once, so that the cache has them."""
     if not row.reaches_origin:
-        once = replace(row, headers={}, status=200, connections=1, streams=1, reconnects=False)
+        cookies = {name: value for name, value in row.headers.items() if name == "cookie"}
+        once = replace(row, headers=cookies, status=200, connections=1, streams=1, reconnects=False)
         unchecked(once, server, origin, len(row.paths))
 
 
