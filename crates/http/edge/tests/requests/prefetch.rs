@@ -124,7 +124,10 @@ fn viewer_never_gets_a_prefetched_segment_that_may_be_incomplete() {
 fn a_new_segment_of_a_bucket_is_complete() {
     let lab = title("cache-control:max-age=60|last-modified:Sun, 06 Nov 1994 08:49:30 GMT");
     let access = model::origin::OriginAccess::by_node("eu");
-    lab.configure(|site| site.origins[0].access = Some(access));
+    lab.configure(|site| {
+        site.origins[0].access = Some(access);
+        site.default_cache_behavior.prefetch_segments = true;
+    });
     lab.get("e1", "/0.ts");
     lab.get("e1", "/1.ts");
     assert_eq!(fetched(&lab), ["/0.ts", "/1.ts", "/2.ts"]);

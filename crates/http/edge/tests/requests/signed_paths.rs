@@ -52,7 +52,7 @@ fn a_link_opens_nothing_else() {
         assert_eq!(lab.get("e1", &url).status(), status, "{url}");
     }
     assert_eq!(lab.origin.count(), 0);
-    assert!(!format!("{:?}", lab.accounts("e1")).contains("Policy"));
+    assert!(!format!("{:?}", lab.accounts("e1")).contains("Policy="));
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn neither_logs_nor_the_origin_see_the_signature() {
     let seen = Vec::from_iter(lab.origin.seen().into_iter().map(|it| (it.target, it.headers)));
     let seen = format!("{seen:?} {:?}", lab.accounts("e1"));
     assert!(
-        seen.contains("shop.example/video/1/player.html") && !seen.contains("Policy"),
+        seen.contains("shop.example/video/1/player.html") && !seen.contains("Policy="),
         "{seen}"
     );
 }

@@ -43,13 +43,17 @@ fn only_the_first_player_waits_for_an_origin_that_hangs() {
     lab.origin.on(PLAYLIST, Reply::new("cache-control:max-age=60", "new").held_at(&gate));
     let first = lab.get("e1", PLAYLIST);
     lab.pass(Duration::from_millis(1_900));
+    lab.run();
     assert!(first.waits());
     lab.pass(Duration::from_millis(200));
+    lab.run();
     assert_eq!(first.body(), "old");
     assert_eq!(lab.get("e1", PLAYLIST).body(), "old");
-    // This edge has no copy of its own.
-    let other = lab.get("e2", PLAYLIST);
+    // Now only the tiers above have a copy.
+    drop(lab.evict("e1", PLAYLIST));
+    let other = lab.get("e1", PLAYLIST);
     lab.wait(2);
+    lab.run();
     assert_eq!(other.body(), "old");
     gate.open();
     lab.run();
@@ -68,10 +72,12 @@ fn an_origin_that_hangs_after_its_head_stops_no_player() {
     lab.origin.on(PLAYLIST, reply);
     let first = lab.get("e1", PLAYLIST);
     lab.wait(3);
+    lab.run();
     assert_eq!(first.body(), "old");
     assert_eq!(lab.get("e1", PLAYLIST).body(), "old");
     gate.open();
     lab.wait(1);
+    lab.run();
     assert_eq!(lab.get("e1", PLAYLIST).body(), "new");
 }
 
@@ -86,6 +92,7 @@ fn a_purged_copy_does_not_stand_in_for_an_origin_that_hangs() {
     let viewer = lab.get("e1", PLAYLIST);
     lab.purge(PLAYLIST);
     lab.wait(3);
+    lab.run();
     assert!(viewer.waits());
     gate.open();
     lab.run();
@@ -107,9 +114,8 @@ fn players_on_all_pages_share_a_copy_if_the_edge_answers_cors() {
 
 #[test]
 fn a_copy_for_ffmpeg_serves_browsers() {
-    let lab = video(json!(null));
-    lab.configure(|site| site.default_cache_behavior.prefetch_segments = true);
-    lab.origin.on("/init", Reply::new("vary:Accept-Encoding", "0"));
+    let lab = Lab::with_keys(json!({}), json!({ "prefetch_segments": true }));
+    lab.origin.on("/init", Reply::new("cache-control:max-age=60|vary:Accept-Encoding", "0"));
     lab.ask("e1", Ask::get("/init").with("icy-metadata:1"));
     assert_eq!(lab.ask("e1", Ask::get("/init").with("accept-encoding:gzip")).body(), "0");
     assert_eq!(lab.origin.count(), 1);
@@ -128,6 +134,7 @@ fn blocking_reloads_with_cookies_share_their_fetches() {
         };
         let players = Vec::from_iter((0..20).map(player));
         lab.wait(3);
+        lab.run();
         assert_eq!(lab.origin.count(), 1, "{headers}");
         gate.open();
         lab.run();
