@@ -49,16 +49,24 @@ fn only_the_first_player_waits_for_an_origin_that_hangs() {
     lab.run();
     assert_eq!(first.body(), "old");
     assert_eq!(lab.get("e1", PLAYLIST).body(), "old");
-    // Now only the tiers above have a copy.
-    drop(lab.evict("e1", PLAYLIST));
-    let other = lab.get("e1", PLAYLIST);
-    lab.wait(2);
-    lab.run();
-    assert_eq!(other.body(), "old");
     gate.open();
     lab.run();
     assert_eq!(lab.get("e1", PLAYLIST).body(), "new");
     assert_eq!(lab.origin.count(), 2);
+}
+
+#[test]
+fn an_edge_without_a_copy_gets_that_of_the_next_tier() {
+    let lab = video(json!(null));
+    lab.origin.on(PLAYLIST, Reply::new("", "old"));
+    lab.get("e1", PLAYLIST);
+    drop(lab.evict("e1", PLAYLIST));
+    lab.wait(2);
+    lab.origin.on(PLAYLIST, Reply::new("", "new").held_at(&Gate::default()));
+    let viewer = lab.get("e1", PLAYLIST);
+    lab.wait(2);
+    lab.run();
+    assert_eq!(viewer.body(), "old");
 }
 
 #[test]
