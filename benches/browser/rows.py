@@ -30,12 +30,12 @@ ANONYMOUS = {"cookie": CHROME["cookie"].split(";")[0]}
 # For /img/4/* until 2095, by the key in configs/signed-site.toml.
 SIGNATURE = {
     "Policy": (
-        "eyJTdGF0ZW1lbnQiOlt7IlJlc291cmNlIjoiaHR0cHM6Ly9zaG9wLmV4YW1wbGUvaW1nLzQvKiIsIkNv"
-        "bmRpdGlvbiI6eyJEYXRlTGVzc1RoYW4iOnsiQVdTOkVwb2NoVGltZSI6Mzk1OTQ0NzI0OX19fV19"
+        "eyJTdGF0ZW1lbnQiOlt7IlJlc291cmNlIjoiaHR0cCo6Ly9zaG9wLmV4YW1wbGUvaW1nLzQvKiIsIkNv"
+        "bmRpdGlvbiI6eyJEYXRlTGVzc1RoYW4iOnsiQVdTOkVwb2NoVGltZSI6Mzk1OTQ2NDQ1M319fV19"
     ),
     "Signature": (
-        "MEQCIG641BBF9Dh88Vihb2vu14w8mItdVBNiEECIdSitHZYwAiBk4cAfabcQKnBpi32MlCZ0wtkzXunR"
-        "7k7AjGIb-BKQTA__"
+        "MEUCIQDOh0hlQ9aDA6u7U3vxyOKJPjuFjUL0TVHuta0W8yKbWAIgdIedx3SloXN4~LOrHATc4BUkFTv1"
+        "M92zuaqonnJAeGU_"
     ),
     "Key-Pair-Id": "signer",
     "Hash-Algorithm": "SHA256",
@@ -180,22 +180,25 @@ ROWS = [
 ]
 # With more connections, h2load would request each URL on all of them at once.
 ZIPF = Row("zipf", "hits among 50,000 URLs", zipf(50_000, 2_000), 2_000, 2_000, connections=1)
-SIGNED = replace(HIT, site=Site("signed", ((image(4), "127.0.0.1", 403),)))
 SIGNED_PAIRS = [f"{name}={value}" for name, value in SIGNATURE.items()]
+
+
+def signed(base: Row, suffix: str) -> list[Row]:
+    """`base` with a signature in cookies, and with the same one in its path."""
+    base = replace(base, paths=[image(4)], site=Site("signed", ((image(4), "127.0.0.1", 403),)))
+    cookies = {"cookie": "; CloudFront-".join([CHROME["cookie"], *SIGNED_PAIRS])}
+    paths = [f"/{'&'.join(SIGNED_PAIRS)}{image(4)}"]
+    return [
+        replace(base, name=f"signed-cookies{suffix}", what="signed cookies", headers=cookies),
+        replace(base, name=f"signed-path{suffix}", what="a signature in the path", paths=paths),
+    ]
+
+
 # Rows that are compared with another row of Shoal.
 SHOAL_ROWS = [
-    replace(
-        SIGNED,
-        name="signed-cookies",
-        what="hit with signed cookies",
-        headers={"cookie": "; CloudFront-".join([CHROME["cookie"], *SIGNED_PAIRS])},
-    ),
-    replace(
-        SIGNED,
-        name="signed-path",
-        what="hit with the signature in its path",
-        paths=[f"/{'&'.join(SIGNED_PAIRS)}{image(4)}"],
-    ),
+    *signed(HTTP1, ""),
+    # HPACK sends a repeated cookie as one byte, and each path whole.
+    *signed(HIT, "-h2"),
     ZIPF,
     replace(ZIPF, name="zipf-hsts", what="the same with a headers policy", site=Site("hsts")),
     replace(ZIPF, name="many", what="the same with a disk and a log", site=Site("cdn")),
