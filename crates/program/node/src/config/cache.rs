@@ -73,7 +73,8 @@ impl CacheSettings {
         MemoryPlan {
             cache_bytes: self.memory_bytes,
             transit_bytes: self.total_bytes / 8,
-            held_bytes_max: (self.total_bytes / 8 * 5).max(self.memory_bytes + PROCESS_BYTES),
+            held_bytes_max: (self.total_bytes / 5 * 3)
+                .max(self.memory_bytes + PROCESS_BYTES / 4 * 3),
             cgroup_stat: self.cgroup_stat.clone(),
         }
     }
