@@ -19,7 +19,8 @@ enum Wave {
 }
 
 fn wave(peer: &Peer) -> Wave {
-    if peer.votes && peer.leads.is_some() {
+    // A node that is elected while it loses its vote leads without one, until it has a successor.
+    if peer.leads.is_some() {
         Wave::Leader
     } else if peer.votes {
         Wave::Voter
@@ -167,6 +168,13 @@ mod tests {
         assert_eq!(parents_of("mid-us", &mesh), ["vote", "lead"]);
         assert_eq!(parents_of("edge-eu", &mesh)[..2], ["mid-eu", "lead"]);
         assert_eq!(parents_of("edge-us", &mesh)[..2], ["mid-us", "vote"]);
+    }
+
+    #[test]
+    fn leader_without_a_vote_feeds_the_voters() {
+        let mut mesh = mesh();
+        mesh[0].votes = false;
+        assert_eq!(parents_of("vote", &mesh), ["lead"]);
     }
 
     #[test]

@@ -34,7 +34,9 @@ pub fn next_step(now: Moment, view: &Seats) -> Option<Step> {
     if let Some(gone) = view.voters.iter().find(has_left).filter(|gone| view.may_lose(**gone)) {
         return Some(Step::Remove(*gone));
     }
-    if view.retires(view.me) && !view.successors().is_empty() {
+    // openraft lets a leader go on that has completed its own demotion to a learner.
+    let must_yield = view.retires(view.me) || !view.voters.contains(&view.me);
+    if must_yield && !view.successors().is_empty() {
         return Some(Step::TransferLeadership);
     }
     let is_barred = |one: &Instance| view.candidate(*one).is_some_and(|it| !view.may_vote(it));

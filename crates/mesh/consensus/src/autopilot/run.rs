@@ -56,7 +56,7 @@ pub async fn run(
 fn describe(step: Step, roster: &dyn Roster) -> String {
     match step {
         Step::Settle => "completed the change of voters that an earlier leader began".to_owned(),
-        Step::TransferLeadership => "another voter leads, since this node retires".to_owned(),
+        Step::TransferLeadership => "a voter that stays leads from now on".to_owned(),
         Step::AddLearner(peer) => format!("{} gets the log, and may vote later", roster.name(peer)),
         Step::Promote(peer) => format!("{} votes from now on", roster.name(peer)),
         Step::Swap { voter, learner } => {

@@ -124,6 +124,7 @@ fn one_step_is_chosen_for_every_view() {
         ("unless the spare is dead", &[1, 2, 3], &[], "1a 2a 3a> 4a!", remove(3)),
         ("but keeps the quorum", &[1, 2, 3], &[], "1a 2a? 3a>", None),
         ("a retiring leader", &[1, 2, 3], &[], "1a> 2a> 3a", Some(Step::TransferLeadership)),
+        ("one without a vote", &[2, 3, 4], &[(1, 0)], "1a 2a 3a 4a", Some(Step::TransferLeadership)),
         ("finds a successor first", &[1, 2, 3], &[], "1a> 2a> 3a> 4a", add(4)),
         ("or stays", &[1, 2, 3], &[], "1a> 2a> 3a>", None),
         ("a former voter gets the log", &[1, 2, 3], &[], "1a 2a 3a 4a*", add(4)),
