@@ -40,7 +40,7 @@ pub fn decode_strict(given: &[u8]) -> Option<Vec<u8>> {
 
 /// Like [`decode_strict`]; also `None` if the result is not UTF-8.
 pub fn decode_text(given: &str) -> Option<Cow<'_, str>> {
-    match given.contains('%') {
+    match memchr::memchr(b'%', given.as_bytes()).is_some() {
         true => String::from_utf8(decode_strict(given.as_bytes())?).ok().map(Cow::Owned),
         false => Some(Cow::Borrowed(given)),
     }

@@ -19,9 +19,7 @@ pub fn in_path(target: &str) -> Option<(&str, &str)> {
     if !has_value || !is_parameter(name) {
         return None;
     }
-    let segment = rest.split_once('/').map_or(rest, |it| it.0);
-    let segment = segment.split_once('?').map_or(segment, |it| it.0);
-    Some(rest.split_at(segment.len()))
+    Some(rest.split_at(memchr::memchr2(b'/', b'?', rest.as_bytes()).unwrap_or(rest.len())))
 }
 
 /// `rest` of [`in_path`] as a target.

@@ -175,7 +175,10 @@ pub(super) fn is_parameter(name: &str) -> bool {
 /// The parameters of a signature in `query`, and the rest of it, if there is any.
 fn split(query: &str) -> (Given<'_>, Option<String>) {
     let (mut given, mut rest) = (NOTHING, Vec::new());
-    for pair in query.split('&') {
+    let mut start = 0;
+    // A policy and its signature have hundreds of bytes, which `str::split` searches slowly.
+    for end in memchr::memchr_iter(b'&', query.as_bytes()).chain([query.len()]) {
+        let pair = &query[std::mem::replace(&mut start, end + 1)..end];
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
         match place(name.as_bytes()) {
             Some(place) => _ = given[place].get_or_insert(value),
