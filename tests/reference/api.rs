@@ -1,4 +1,4 @@
-//! The page of the admin API, from the OpenAPI document.
+//! The page of the admin API, from the OpenAPI document: the routes, without their objects.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,7 @@ use super::{compare_page, files, openapi};
 fn api_is_current() -> Result<()> {
     let document = openapi()?;
     let components = &document["components"]["schemas"];
-    let mut links = files::site_links()?;
-    let mut objects = schema::objects(components);
-    objects.retain(|name, _| !links.contains_key(name));
-    let link = |name: &String| (name.clone(), format!("[{name}](#{}-object)", anchor(name)));
-    links.extend(objects.keys().map(link));
+    let links = files::site_links()?;
     let api = Api { components, links };
 
     let mut by_tag = BTreeMap::<_, Vec<_>>::new();
@@ -34,11 +30,6 @@ fn api_is_current() -> Result<()> {
     for (tag, routes) in &by_tag {
         page += &format!("## Routes: {tag}\n\n");
         page.extend(routes.iter().map(|(route, operation)| api.route(route, operation)));
-    }
-    page += "## Objects\n\n";
-    for (name, object) in &objects {
-        page += &format!("### {name} object\n\n{}", paragraphs(text(&object["description"])));
-        page += &schema::keys(object, &api.links);
     }
     compare_page("api.md", &page)
 }
