@@ -1,6 +1,6 @@
 //! The page of limits, from the source of the constants: only that has their doc comments.
 //!
-//! A constant of `model::limits` that no section names is listed as internal.
+//! A constant of `model::limits` that no section names is internal, and stands only in the code.
 
 use std::fs;
 
@@ -38,7 +38,7 @@ const COMMON: [(&str, &str, &str); 21] = [
 ];
 
 /// The limits that users meet: `NAME` and `MODULE::NAME` in `model::limits`, or `CRATE/FILE::NAME`.
-const SECTIONS: [(&str, &str); 14] = [
+const SECTIONS: [(&str, &str); 15] = [
     (
         "Requests",
         "URL_BYTES_MAX HEADER_BYTES_MAX HEADER_FIELDS_MAX REQUEST_BODY_BYTES_MAX RANGES_MAX
@@ -56,7 +56,8 @@ const SECTIONS: [(&str, &str); 14] = [
         "OBJECT_BYTES_MAX SLICE_BYTES SLICED_BYTES_MIN SLICED_BYTES_MAX ENCODED_BYTES_MIN
         ENCODED_BYTES_MAX VARY_FIELDS_MAX HIT_FOR_MISS origins::RELOADS_MAX origins::RELOAD_WINDOW
         model/site/cache_share::MEMORY_RESERVED_PERCENT_MAX
-        model/site/cache_share::DISK_RESERVED_PERCENT_MAX",
+        model/site/cache_share::DISK_RESERVED_PERCENT_MAX versioned::VERSIONED_PATTERNS_MAX
+        versioned::DICTIONARY_BYTES_MAX",
     ),
     (
         "Images",
@@ -71,7 +72,9 @@ const SECTIONS: [(&str, &str); 14] = [
         origins::ORIGIN_ROOTS_BYTES_MAX origins::RESPONSE_HEADER_BYTES_MAX
         origins::RESPONSE_FIELDS_MAX origins::REPLAY_BYTES_MAX origins::ORIGIN_REQUESTS_MAX
         origins::ORIGIN_QUEUE_MAX origins::ORIGIN_QUEUE origins::STREAM_IDLE origins::ADDRESSES_MAX
-        origins::ORIGINS_WATCHED_MAX",
+        origins::ORIGINS_WATCHED_MAX origins::POOL_MEMBERS_MAX origins::WEIGHT_MAX origins::VIA_MAX
+        origins::REDIRECT_HOSTS_MAX origins::REDIRECT_HOPS_MAX tunnels::TUNNELS_HELD_MAX
+        tunnels::CONNECTORS_MAX tunnels::RELAYED_MAX",
     ),
     (
         "Configuration",
@@ -81,14 +84,23 @@ const SECTIONS: [(&str, &str); 14] = [
         access::DEFINITION_NAME_BYTES_MAX
         model/config/resource/row::TAGS_MAX model/config/resource/row::TAG_KEY_BYTES_MAX
         model/config/resource/row::TAG_VALUE_BYTES_MAX node/config::FILE_BYTES_MAX
-        COUNTRIES_BYTES_MAX
-        COUNTRIES_LINES_MAX",
+        COUNTRIES_BYTES_MAX COUNTRIES_LINES_MAX origins::STORED_PAGES_MAX
+        origins::STORED_PAGES_BYTES_MAX management::NOTIFICATIONS_MAX",
+    ),
+    (
+        "Rules",
+        "rules::RULES_MAX rules::RULE_VALUES_MAX rules::RULE_TEXT_BYTES_MAX rules::REGEXES_MAX
+        rules::REGEX_BYTES_MAX rules::REDIRECT_LISTS_MAX rules::REDIRECTS_MAX
+        rules::REDIRECT_SEGMENTS_MAX rules::REDIRECT_WILDCARDS_PER_DIRECTORY_MAX
+        rules::REDIRECT_LIST_BYTES_MAX rules::REDIRECT_LISTS_BYTES_MAX rules::ADDRESS_SETS_MAX
+        rules::FIXED_ADDRESSES_MAX rules::ADDRESS_ENTRIES_MAX rules::ALL_ADDRESS_ENTRIES_MAX
+        rules::PASSWORD_BYTES_MAX rules::SHA_CRYPT_ROUNDS_MAX",
     ),
     (
         "Purges",
         "SCOPES_MAX GLOB_STARS_MAX GLOBS_MAX DIRECTORIES_DEEP_MAX TAGS_MAX TAG_BYTES_MAX EPOCHS_MAX
         EPOCHS_TOTAL_MAX CHANGES_TOTAL_MAX INVALIDATIONS_LISTED_MAX PURGE_WAIT LEASE LEASE_MIN
-        LEASE_MAX RECHECK RECHECK_MAX UNHEARD_MAX",
+        LEASE_MAX RECHECK RECHECK_MAX UNHEARD_MAX management::PURGE_BODY_BYTES_MAX",
     ),
     (
         "Certificates",
@@ -115,14 +127,15 @@ const SECTIONS: [(&str, &str); 14] = [
         "Nodes and DNS",
         "MEMBERS_MAX CAPACITY_MAX INVITE INVITE_MAX INVITES_MAX REVOCATIONS_MAX CLOCK_SKEW_MAX
         routing::EDGE_ADDRESSES_MAX routing::NAME_SERVERS_MAX routing::DNS_ANSWERS_MAX
-        routing::DNS_CONNECTIONS_MAX routing::DNS_CONNECTIONS_EACH_MAX",
+        routing::DNS_CONNECTIONS_MAX routing::DNS_CONNECTIONS_EACH_MAX routing::DNS_PROVIDERS_MAX
+        routing::DNS_DOMAINS_MAX routing::DNS_ADDRESSES_MAX routing::DNS_RECORDS_MAX",
     ),
     (
         "Admin API",
-        "COMMAND_BYTES_MAX SUBMIT ADMIN_WAIT_MAX ADMIN_CONNECTIONS_MAX ADMIN_ANSWERS_MAX
+        "COMMAND_BYTES_MAX SUBMIT ADMIN_WAIT_MAX ADMIN_CONNECTIONS_MAX
         IDEMPOTENCY_KEY_CHARS_MAX OUTCOMES_MAX TOKEN_BYTES_MIN TOKEN_BYTES_MAX
         telemetry/traffic/watches::WATCHES_MAX management::BULK_BYTES_MAX
-        management::RESOURCE_CHANGES_MAX management::DOCUMENT_VALUES_MAX",
+        management::RESOURCE_CHANGES_MAX",
     ),
     (
         "Tokens, history and audit trail",
@@ -136,10 +149,7 @@ const SECTIONS: [(&str, &str); 14] = [
     (
         "Rehearsals and rollouts",
         "rollouts::ROLLOUTS_MAX rollouts::DISTRIBUTIONS_MAX rollouts::ENDED_MAX
-        rollouts::REVIEW_INTERVAL rollouts::TRACKED_KEYS_MAX rollouts::PROBE_INTERVAL
-        rollouts::REHEARSALS_MAX rollouts::REHEARSAL_TIMEOUT rollouts::REHEARSED_PER_SECOND
-        rollouts::REHEARSAL_QUEUE_MAX rollouts::FINDINGS_MAX rollouts::EXAMPLES_MAX
-        rollouts::REHEARSAL_SAMPLES_MAX rollouts::HASHED_BYTES_MAX rollouts::SITE_REHEARSALS_MAX",
+        rollouts::REHEARSALS_MAX rollouts::SITE_REHEARSALS_MAX rollouts::REHEARSED_PER_SECOND",
     ),
 ];
 
@@ -153,10 +163,6 @@ fn limits_are_current() -> Result<()> {
         let rows = rows.collect::<Result<Vec<_>>>()?;
         page += &format!("## {heading}\n\n{}", table(headers, &rows));
     }
-    let named: Vec<_> = SECTIONS.iter().flat_map(|(_, names)| names.split_whitespace()).collect();
-    let others = model.iter().filter(|constant| !named.contains(&constant.name.as_str()));
-    let rows = others.map(|constant| constant.row(&model)).collect::<Result<Vec<_>>>()?;
-    page += &format!("## Internal buffers and timeouts\n\n{}", table(headers, &rows));
     compare_page("limits.md", &page)
 }
 
