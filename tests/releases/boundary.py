@@ -28,8 +28,8 @@ def documented_name_vanishes_only_with_an_upgrade_step(new, old):
     listed = subprocess.check_output(git("ls-tree", "-r", "--name-only", COMMIT), text=True)
     pages = re.findall(r"^(?:README|docs/(?!internals/).*)\.md$", listed, re.MULTILINE)
     manual = "".join(map(at_last_release, pages))
-    changes = (ROOT / "CHANGELOG.md").read_text().split("\n## ")[1]
-    steps = "".join(entry for entry in changes.split("\n- ") if "*Upgrade:*" in entry)
+    sections = (ROOT / "docs/operating/upgrading.md").read_text().split("\n## ")
+    steps = next(it for it in sections if it.startswith("What changes from"))
     before = interface.of(old)
     assert len(before) > 1000 and "shoal purge" in manual
     names = {line: re.findall(r"[\w-]+", line)[-1] for line in before - interface.of(new)}
