@@ -30,14 +30,14 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from serve_kit import get
 
 ROOT = Path(__file__).parents[2]
+GUIDE = (ROOT / "docs/guides/packages.md").read_text()
 MIB = 1 << 20
 USER, PASSWORD = "tester", "a password of tests"
 
 
 def mesh_with_site(name, origin, replaced):
     """Three nodes with the guide's site `name` for every host, in which texts are `replaced`."""
-    guide = (ROOT / "docs/guides/packages.md").read_text()
-    examples = re.findall(r"^```toml\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)
+    examples = re.findall(r"^```toml\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
     site = next(it for it in examples if f'name = "{name}"' in it)
     for written, own in (replaced | {f"{name}.example": "127.0.0.1"}).items():
         assert written in site, written

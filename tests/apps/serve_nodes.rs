@@ -121,6 +121,30 @@ fn bucket_that_says_private_sends_a_file_once() {
     run("packages", "bucket", &[]);
 }
 
+fn run_with_index(client: &str, programs: &[&str]) {
+    run("package_indexes", client, &[programs, &["unshare", "ip", "openssl"]].concat());
+}
+
+#[test]
+fn apt_gets_each_package_once_and_sees_a_new_version() {
+    run_with_index("apt", &["apt-get", "dpkg-deb", "gpg"]);
+}
+
+#[test]
+fn conda_gets_each_package_once() {
+    run_with_index("conda", &["micromamba"]);
+}
+
+#[test]
+fn npm_gets_each_tarball_once() {
+    run_with_index("npm", &["npm"]);
+}
+
+#[test]
+fn pip_gets_a_wheel_once_unless_it_is_on_a_second_host() {
+    run_with_index("pip", &[]);
+}
+
 #[test]
 fn examples_in_the_guides_work() {
     run("guides", "visit", &["unshare", "ip", "curl", "jq", "openssl", "htpasswd", "php"]);
