@@ -28,8 +28,10 @@ FILES = {
     "site.toml": BASE,
     "sites/shop.toml": BASE,
     "dist/index.html": "Hello",
+    "_redirects": "/old /new\n",
     "paths.txt": "/a.css\n",
     "urls.txt": "https://shop.example/a.css\n",
+    "countries.csv": "192.0.2.0/24,CH\n",
     "drop.txt": "192.0.2.0/24\n",
     "googlebot.json": '{"prefixes": [{"ipv4Prefix": "192.0.2.0/24"}]}',
     ".aws/credentials": AWS_CREDENTIALS,
@@ -43,6 +45,7 @@ FILES = {
 REPLACED = {
     "htpasswd -B -c": "echo secret | htpasswd -i -B -c",
     "\naws ": f"\n{ROOT}/target/access-tools/bin/python -m awscli ",
+    "countries.mmdb": "countries.csv",
     "--region ap": "--region home",
     "https://shield-1:7480 SHOAL_ADMIN_CA=ca.pem": "http://127.0.0.1:7480",
     "invalidations 5bde7c58": "invalidations deploy-42",
@@ -55,15 +58,17 @@ REPLACED = {
 PREPARED = {
     "deploys.md": "echo 'versioned_files = true' >> site.toml; shoal apply site.toml",
     "purging.md": "echo 'versioned_files = true' >> site.toml; shoal apply site.toml",
-    "policies.md": """printf '[[cache_policy]]\\nname = "pages"' > a.toml; shoal apply a.toml""",
+    "site-files.md": """printf '[[cache_policy]]\\nname = "pages"' > a.toml; shoal apply a.toml""",
     "rules.md": """echo '[[site.rules]]' >> site.toml
         echo 'rate_limit = { requests = 10, per = "1m" }' >> site.toml
         shoal apply site.toml""",
     "safe-changes.md": """echo 'default_cache_behavior.compress = true' >> site.toml
         while curl https://shop.example/; do sleep 0.2; done &> /dev/null &""",
+    "video.md": "sed -i s/shop.example/video.shop.example/ site.toml; shoal apply site.toml",
 }
 # These need other machines or do not end, so only their syntax and Shoal's flags are checked.
 NOT_RUN = re.compile(r"shoal serve|shoal service|shoal tail|docker run|systemctl|nsupdate|^dig ")
+NODE_TABLES = {"http", "https", "dns", "routing", "anycast", "local_origins", "local_origins_allow"}
 # Output, and the recipes that clients::proxies runs.
 NOT_CHECKED = {"http", "nginx", "caddy", "haproxy"}
 
@@ -104,7 +109,7 @@ def run_commands(script):
 
 
 def check_toml(text):
-    if tomllib.loads(text).keys() <= {"http", "https", "dns", "routing", "anycast"}:
+    if tomllib.loads(text).keys() <= NODE_TABLES:
         text = re.sub(r"/etc/letsencrypt/live/[^/]+/", "", text)
         text = re.sub(r"/usr/local/bin/dns-\w+", "/bin/true", text)
         Path("node.toml").write_text(text)
@@ -125,7 +130,8 @@ def check(language, text):
     if language == "sh":
         run_commands(text)
     elif text.startswith("$ "):
-        run_commands("\n".join(re.findall(r"^\$ (.*)", text, re.MULTILINE)))
+        joined = text.replace("\\\n", "")
+        run_commands("\n".join(re.findall(r"^\$ (.*)", joined, re.MULTILINE)))
     elif language == "toml":
         check_toml(text)
     elif language == "js":
@@ -179,12 +185,17 @@ def problems_of(guide):
         node.wait()
 
 
+def respond(request):
+    body = b"#EXTM3U\n#EXT-X-ENDLIST\n" if request.path.endswith(".m3u8") else b"Hello"
+    return 200, {"Cache-Control": "max-age=60"}, body
+
+
 def visit():
     tools = [Path(serve_kit.SHOAL).parent, os.environ["PATH"], "/usr/sbin"]
     os.environ.update(PATH=":".join(map(str, tools)), TOKEN="token", BUILD_ID="7", SECRET="none")
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     bash("ip link set lo up")
-    serve_kit.server(lambda _: (200, {"Cache-Control": "max-age=60"}, b"Hello"), 3000)
+    serve_kit.server(respond, 3000)
     home = Path.cwd()
     problems = []
     for guide in sorted((ROOT / "docs/guides").glob("*.md")):
