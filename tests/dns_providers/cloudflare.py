@@ -1,4 +1,4 @@
-"""A stand-in for Cloudflare's API v4, with zones on the free plan, of which one has records.
+"""A stand-in for Cloudflare's API v4, with several zones, of which one has records.
 
 It follows the API reference and "Batch record changes" at developers.cloudflare.com. Those list
 no error codes: 1004, 81044, 81053 and 81058 are from users' reports, and the others approximate.
@@ -15,9 +15,12 @@ from typing import Any
 import dns.exception
 from harness.origin import Reply
 from stand_in import Call, StandIn
-from zone import APEX, Record, is_within, rrset
+from zone import APEX, PROXY_ADDRESS, Record, is_within, rrset
 
 BATCH_CHANGES_MAX = 200
+NS_RECORDS_MAX = 10
+AUTO_TTL = 1
+AUTO_TTL_SECONDS = 300
 ADDRESS_TYPES = ("A", "AAAA", "CNAME")
 OTHER_ZONES = [("1" * 32, "hop.example"), ("2" * 32, "myshop.example")]
 TIME = "2026-01-01T05:20:00.12345Z"
@@ -36,10 +39,14 @@ def invalid(code: int, message: str) -> ApiError:
 
 
 class Cloudflare(StandIn):
-    ttl_seconds = 60
+    """The plan is the free one. With `is_enterprise`, records may have tags and a TTL of 30 s."""
 
-    def __init__(self) -> None:
-        super().__init__()
+    def __init__(self, apex: str = APEX, *, is_enterprise: bool = False) -> None:
+        super().__init__(apex)
+        self.is_enterprise = is_enterprise
+        self.ttl_seconds = 30 if is_enterprise else 60
+        # Whether the name server gives an address in place of each CNAME.
+        self.flattens_cnames = False
         self.secret = secrets.token_urlsafe(30)
         self.zone_id = secrets.token_hex(16)
         self.ignores_name_filter = False
@@ -53,6 +60,14 @@ token_file = "cloudflare.token"
 server = "{self.url}/client/v4"
 name_servers = ["{self.name_server}"]
 """
+
+    def served(self) -> list[Record]:
+        def as_served(record: Record) -> Record:
+            if record.type == "CNAME" and self.flattens_cnames:
+                record = replace(record, type="A", value=PROXY_ADDRESS)
+            return replace(record, ttl=AUTO_TTL_SECONDS) if record.ttl == AUTO_TTL else record
+
+        return list(map(as_served, super().served()))
 
     def throttle(self, seconds: int) -> None:
         """Every call gets 429 for so long."""
@@ -76,11 +91,11 @@ name_servers = ["{self.name_server}"]
             raise ApiError(403, 9109, "Invalid access token")
         match request.method, request.path.split("/")[1:]:
             case "GET", ["client", "v4", "zones"]:
-                zones = [*OTHER_ZONES, (self.zone_id, APEX)]
+                zones = [*OTHER_ZONES, (self.zone_id, self.apex)]
                 found = [it for it in zones if call.query.get("name", it[1]).lower() == it[1]]
                 return self.page(call, [describe_zone(*it) for it in found], 50)
             case "GET", ["client", "v4", "zones", self.zone_id]:
-                return {"result": describe_zone(self.zone_id, APEX)}
+                return {"result": describe_zone(self.zone_id, self.apex)}
             case "GET", ["client", "v4", "zones", self.zone_id, "dns_records"]:
                 return self.page(call, self.list_records(call.query), 5_000_000)
             case "POST", ["client", "v4", "zones", self.zone_id, "dns_records", "batch"]:
@@ -94,7 +109,9 @@ name_servers = ["{self.name_server}"]
         name = query.get("name.exact", query.get("name"))
         records = sorted(self.zone.listed, key=lambda it: (it.type, it.name, it.id))
         if name and not self.ignores_name_filter:
-            records = [it for it in records if it.name == name.lower()]
+            records = [it for it in records if it.name == to_ascii(name)]
+        if suffix := query.get("name.endswith"):
+            records = [it for it in records if it.name.endswith(suffix.lower())]
         return [describe(it) for it in records if query.get("type", it.type) == it.type]
 
     def page(self, call: Call, items: list[Any], per_page_max: int) -> dict[str, Any]:
@@ -126,12 +143,12 @@ name_servers = ["{self.name_server}"]
             if action != "posts" and fields.get("id") not in records:
                 raise ApiError(404, 81044, "Record does not exist.")
             if action == "posts":
-                record = parse(fields)
+                record = self.parse(fields)
             else:
                 record = old = records.pop(fields["id"])
             if action in ("patches", "puts"):
                 unchanged = describe(old) if action == "patches" else {}
-                record = replace(parse(unchanged | fields), id=old.id)
+                record = replace(self.parse(unchanged | fields), id=old.id)
                 # Since June 2026 (API deprecations, "DNS Record Type Updates via API").
                 if record.type != old.type:
                     raise invalid(9000, "The type of a DNS record cannot be changed.")
@@ -143,11 +160,41 @@ name_servers = ["{self.name_server}"]
         self.zone.commit(*states)
         return result
 
+    def parse(self, fields: dict[str, Any]) -> Record:
+        if not all(isinstance(fields.get(key), str) for key in ("name", "type", "content")):
+            raise invalid(9000, "DNS name, type and content are required.")
+        name = to_ascii(fields["name"].removesuffix(".").replace("@", self.apex))
+        proxied = fields.get("proxied", False)
+        ttl = fields.get("ttl", AUTO_TTL)
+        if not isinstance(proxied, bool):
+            raise invalid(9003, "Invalid 'proxied' value, must be a boolean")
+        if ttl != AUTO_TTL and ttl not in range(30 if self.is_enterprise else 60, 86401):
+            raise invalid(9021, "TTL must be between 60 and 86400 seconds, or 1 for Automatic.")
+        if fields.get("tags") and not self.is_enterprise:
+            raise invalid(9300, "DNS record has 1 tags, exceeding the quota of 0.")
+        if len(fields.get("comment") or "") > 100:
+            raise invalid(9313, "DNS record comment exceeds the maximum length of 100 characters.")
+        record = Record(
+            name if is_within(name, self.apex) else f"{name}.{self.apex}",
+            fields["type"],
+            fields["content"].removesuffix("."),
+            AUTO_TTL if proxied else ttl,
+            proxied,
+            fields.get("comment"),
+            tuple(fields.get("tags", ())),
+            tuple(key for key, is_set in fields.get("settings", {}).items() if is_set),
+        )
+        try:
+            rrset(record)
+        except dns.exception.DNSException:
+            raise invalid(9005, f"Content for {record.type} record is invalid.") from None
+        return record
+
 
 def describe_zone(zone_id: str, name: str) -> dict[str, Any]:
     return {
         "id": zone_id,
-        "name": name,
+        "name": to_unicode(name),
         "status": "active",
         "paused": False,
         "type": "full",
@@ -159,47 +206,19 @@ def describe_zone(zone_id: str, name: str) -> dict[str, Any]:
 def describe(record: Record) -> dict[str, Any]:
     return {
         "id": record.id,
-        "name": record.name,
+        "name": to_unicode(record.name),
         "type": record.type,
         "content": record.value,
         "proxiable": record.type in ADDRESS_TYPES,
         "proxied": record.proxied,
         "ttl": record.ttl,
-        "settings": {},
+        "settings": dict.fromkeys(record.settings, True),
         "meta": {},
-        "comment": None,
-        "tags": [],
+        "comment": record.comment,
+        "tags": list(record.tags),
         "created_on": TIME,
         "modified_on": TIME,
     }
-
-
-def parse(fields: dict[str, Any]) -> Record:
-    if not all(isinstance(fields.get(key), str) for key in ("name", "type", "content")):
-        raise invalid(9000, "DNS name, type and content are required.")
-    name = fields["name"].lower().removesuffix(".").replace("@", APEX)
-    proxied = fields.get("proxied", False)
-    ttl = fields.get("ttl", 1)
-    if not isinstance(proxied, bool):
-        raise invalid(9003, "Invalid 'proxied' value, must be a boolean")
-    if ttl != 1 and ttl not in range(60, 86401):
-        raise invalid(9021, "TTL must be between 60 and 86400 seconds, or 1 for Automatic.")
-    if fields.get("tags"):
-        raise invalid(9300, "DNS record has 1 tags, exceeding the quota of 0.")
-    if len(fields.get("comment") or "") > 100:
-        raise invalid(9313, "DNS record comment exceeds the maximum length of 100 characters.")
-    record = Record(
-        name if is_within(name, APEX) else f"{name}.{APEX}",
-        fields["type"],
-        fields["content"].removesuffix("."),
-        1 if proxied else ttl,
-        proxied,
-    )
-    try:
-        rrset(record)
-    except dns.exception.DNSException:
-        raise invalid(9005, f"Content for {record.type} record is invalid.") from None
-    return record
 
 
 def check_conflicts(record: Record, records: list[Record]) -> None:
@@ -210,5 +229,19 @@ def check_conflicts(record: Record, records: list[Record]) -> None:
         if "CNAME" in types and types <= set(ADDRESS_TYPES):
             message = "An A, AAAA, or CNAME record with that host already exists."
             raise ApiError(400, 81053, message)
-        if other.type == "NS" and record.type != "NS":
+        if other.type == "NS" and record.type not in ("NS", "DS"):
             raise ApiError(400, 81056, "NS records with that host already exist.")
+        if record.type == "NS" and other.type not in ("NS", "DS"):
+            raise ApiError(400, 81055, "Non-NS records with that host already exist.")
+    if record.type == "NS":
+        servers = [it for it in records if (it.name, it.type) == (record.name, "NS")]
+        if len(servers) >= NS_RECORDS_MAX:
+            raise invalid(9000, "A delegation has at most 10 NS records.")
+
+
+def to_unicode(name: str) -> str:
+    return name.encode().decode("idna")
+
+
+def to_ascii(name: str) -> str:
+    return name.lower().encode("idna").decode()

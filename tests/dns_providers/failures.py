@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from cloudflare import ApiError, Cloudflare
 from harness.mesh import Mesh, Node
 from harness.origin import Reply
-from harness.ports import free_port
 from harness.waiting import eventually
 from operating import (
     OLD_ADDRESS,
@@ -19,6 +18,7 @@ from operating import (
     Operator,
     addresses,
     code_of,
+    listen_for_https,
     main,
     output,
     start,
@@ -26,7 +26,7 @@ from operating import (
 from route53 import Route53
 from servers import Pebble
 from stand_in import Call, StandIn
-from zone import APEX, Record, split
+from zone import APEX, Record
 
 
 def failed_read_is_not_taken_for_an_empty_name(mesh: Mesh) -> None:
@@ -257,9 +257,7 @@ def assert_challenges_do_no_harm(mesh: Mesh, provider: StandIn) -> None:
     operator = Operator(mesh, provider, APEX, WILDCARD, covered)
     operator.site_keys += "\nhttps = true"
     node = mesh.add("node-1", "--bootstrap")
-    ip = split(node.http)[0]
-    port = free_port(ip)
-    node.flags.append(f"--https={ip}:{port}")
+    port = listen_for_https(node)
     node.start().leased()
     pebble = Pebble(mesh, provider.name_server, node, port)
     operator.apply(text=pebble.acme_table() + operator.provider_table() + operator.site_table())

@@ -7,7 +7,8 @@ import sys
 from typing import Any
 
 from harness.mesh import Mesh, Node
-from harness.waiting import WaitTimeout, eventually
+from harness.ports import free_port
+from harness.waiting import WaitTimeout, eventually, until
 from zone import APEX, resolve, split
 
 WWW = f"www.{APEX}"
@@ -20,19 +21,41 @@ Ended = subprocess.CompletedProcess[str]
 
 
 def start(mesh: Mesh, *flags: str, edges: int = 2, voters: int = 1) -> list[Node]:
-    """Starts edges, of which the first are voters too and get `flags`."""
-    first = mesh.add("node-1", "--bootstrap", *flags).start().leased()
-    for number in range(2, edges + 1):
+    """Starts edges in one region, of which the first are voters too and get `flags`."""
+    add(mesh, *flags, regions=["eu"] * edges, voters=voters)
+    return start_added(mesh, voters)
+
+
+def add(mesh: Mesh, *flags: str, regions: list[str], voters: int = 1) -> list[Node]:
+    """One edge for each of `regions`, not started yet."""
+    first = mesh.add("node-1", "--bootstrap", *flags, region=regions[0])
+    for number, region in enumerate(regions[1:], 2):
         name = f"node-{number}"
         if number <= voters:
-            mesh.add(name, f"--seed={first.peers}", *flags).start()
+            mesh.add(name, f"--seed={first.peers}", *flags, region=region)
         else:
-            mesh.add(name, f"--seed={first.peers}", tiers="edge").start()
-    for node in mesh.nodes:
+            mesh.add(name, f"--seed={first.peers}", tiers="edge", region=region)
+    return mesh.nodes
+
+
+def start_added(mesh: Mesh, voters: int = 1) -> list[Node]:
+    first, *others = mesh.nodes
+    first.start().leased()
+    for node in others:
+        node.start()
+    for node in others:
         node.leased()
     eventually("all protocols are known", lambda: first.api("/v1/status")["protocol"])
     eventually("the voters are chosen", lambda: first.voters() == voters)
     return mesh.nodes
+
+
+def listen_for_https(node: Node) -> int:
+    """Gives a node that has not started a port for HTTPS, and returns that."""
+    ip = split(node.http)[0]
+    port = free_port(ip)
+    node.flags.append(f"--https={ip}:{port}")
+    return port
 
 
 def addresses(*nodes: Node) -> set[str]:
@@ -98,12 +121,23 @@ origin = "127.0.0.1:{self.mesh.origin.server_port}"
         ended = self.try_apply(*flags, text=text)
         assert ended.returncode == 0, ended
 
+    def apply_and_agree(self) -> Ended:
+        ended = self.try_apply("--replace-records", code_of(self.try_apply()))
+        assert ended.returncode == 0, ended
+        return ended
+
     def drain(self, node: Node) -> None:
         self.shoal("drain", node.name, "--no-wait")
 
     def status(self, domain: str) -> dict[str, Any]:
         domains = self.mesh.nodes[0].api("/v1/dns")["domains"]
         return next((it for it in domains if it["domain"] == domain), {})
+
+    def wait_for_problem(self, problem: str) -> None:
+        def is_reported() -> bool:
+            return any(it["id"] == problem for it in self.mesh.json("top")["troubles"])
+
+        until(f"the problem {problem}", is_reported, pause_seconds=1)
 
     def wait_for_state(self, domain: str, *states: str) -> dict[str, Any]:
         return self.wait_for_status(domain, f"is {states}", lambda it: it["state"] in states)

@@ -21,9 +21,13 @@ from zone import APEX, SOA, Record, is_within, rrset
 
 NAMESPACE = "https://route53.amazonaws.com/doc/2013-04-01/"
 KEY_ID = "AKIDEXAMPLE"
+PRIVATE_ZONE = "Z1PRIVATE"
 PUBLIC_ZONE = "Z2PUBLIC"
+# Of one batch, in which those of an UPSERT count twice ("Quotas" in the developer guide).
+BATCH_RECORDS_MAX = 1000
+BATCH_CHARACTERS_MAX = 32_000
 # Id, name and whether it is private, in the order of ListHostedZonesByName.
-ZONES = [("Z0OTHER", "hop.example", False), ("Z1PRIVATE", APEX, True), (PUBLIC_ZONE, APEX, False)]
+ZONES = [("Z0OTHER", "hop.example", False), (PRIVATE_ZONE, APEX, True), (PUBLIC_ZONE, APEX, False)]
 AUTHORIZATION = re.compile(
     r"AWS4-HMAC-SHA256 Credential=(\w+)/([^,]+), ?SignedHeaders=([^,]+), ?Signature=(\w+)"
 )
@@ -53,13 +57,18 @@ class Route53(StandIn):
     def __init__(self) -> None:
         super().__init__()
         self.secret = secrets.token_urlsafe(30)
+        # The zone that has the records, and the only one that the key may use.
+        self.zone_id = PUBLIC_ZONE
         self.changes: dict[str, threading.Event] = {}
         self.reports_pending_changes = True
         # Names that the IAM policy does not let the key change.
         self.denied_names: list[str] = []
 
     def settings(self, directory: Path) -> str:
-        return settings(directory, self.secret, self.url, self.name_server)
+        table = settings(directory, self.secret, self.url)
+        if self.zone_id == PRIVATE_ZONE:
+            return f'{table}zone_id = "{PRIVATE_ZONE}"\n'
+        return f'{table}name_servers = ["{self.name_server}"]\n'
 
     def handle(self, call: Call) -> Reply:
         try:
@@ -108,9 +117,9 @@ class Route53(StandIn):
                 return list_zones(call.query, self.page_size)
             case "GET", ["2013-04-01", "hostedzone", zone_id]:
                 return get_zone(zone_id)
-            case "GET", ["2013-04-01", "hostedzone", zone_id, "rrset"] if zone_id == PUBLIC_ZONE:
+            case "GET", ["2013-04-01", "hostedzone", self.zone_id, "rrset"]:
                 return self.list_sets(call.query)
-            case "POST", ["2013-04-01", "hostedzone", zone_id, "rrset"] if zone_id == PUBLIC_ZONE:
+            case "POST", ["2013-04-01", "hostedzone", self.zone_id, "rrset"]:
                 change_id = self.change(call.request.body)
                 info = describe_change(change_id, "PENDING")
                 return document("ChangeResourceRecordSetsResponse", info)
@@ -132,7 +141,7 @@ class Route53(StandIn):
         name = sort_key(parse_name(query["name"])) if "name" in query else ""
         first = (name, query.get("type", ""), query.get("identifier", ""))
         sets = [it for key, it in sorted(group(own + self.zone.listed).items()) if key >= first]
-        size = min(int(query.get("maxitems", 300)), self.page_size)
+        size = min(int(query.get("maxitems", 300)), 300, self.page_size)
         parts = [
             tag("ResourceRecordSets", *map(describe_set, sets[:size])),
             tag("IsTruncated", "true" if sets[size:] else "false"),
@@ -150,6 +159,7 @@ class Route53(StandIn):
         changes = root.findall("{*}ChangeBatch/{*}Changes/{*}Change")
         if root.tag != f"{{{NAMESPACE}}}ChangeResourceRecordSetsRequest" or not changes:
             raise ApiError(400, "InvalidInput", "Invalid XML")
+        check_size(changes)
         sets = group(self.zone.listed)
         for change in changes:
             records = parse_set(change.find("{*}ResourceRecordSet"))
@@ -181,14 +191,13 @@ class Route53(StandIn):
         return change_id
 
 
-def settings(directory: Path, secret: str, url: str, name_server: str) -> str:
+def settings(directory: Path, secret: str, url: str) -> str:
     key = f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {secret}\n"
     (directory / "aws.credentials").write_text(key)
     return f"""
 kind = "route53"
 key_file = "aws.credentials"
 server = "{url}"
-name_servers = ["{name_server}"]
 """
 
 
@@ -264,6 +273,17 @@ def parse_set(element: ElementTree.Element) -> list[Record]:
         ]
     message = "Expected exactly one of [AliasTarget, all of [TTL, and ResourceRecords]]"
     raise ApiError(400, "InvalidInput", f"Invalid request: {message}")
+
+
+def check_size(changes: list[ElementTree.Element]) -> None:
+    values = []
+    for change in changes:
+        times = 2 if change.findtext("{*}Action") == "UPSERT" else 1
+        values += times * [it.text for it in change.findall(".//{*}ResourceRecord/{*}Value")]
+    if len(values) > BATCH_RECORDS_MAX:
+        raise invalid_batch(f"Number of records limit of {BATCH_RECORDS_MAX} exceeded.")
+    if sum(map(len, values)) > BATCH_CHARACTERS_MAX:
+        raise invalid_batch(f"RDATA character limit of {BATCH_CHARACTERS_MAX} exceeded.")
 
 
 def check_set(records: list[Record]) -> None:

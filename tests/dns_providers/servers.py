@@ -1,4 +1,4 @@
-"""Real servers on loopback: Knot, moto and pebble. Each ends with the mesh that it is given."""
+"""Real servers on loopback: Knot, BIND, moto and pebble. Each ends with its mesh."""
 
 import json
 import os
@@ -24,6 +24,8 @@ from harness.waiting import eventually
 from route53 import tag
 from zone import APEX, SOA, NameServer, Record, resolve, rrset, split
 
+# What a primary adds to its zone. BIND keeps the progress of signing in the last.
+GENERATED_TYPES = ("SOA", "RRSIG", "NSEC", "DNSKEY", "CDS", "CDNSKEY", "TYPE65534")
 MOTO_PYTHON = Path(__file__).parents[2] / "target/origin-tools/bin/python"
 # moto refuses a CREATE that equals any earlier one, even if that set has been deleted since.
 # Route 53 does not, and an edge that returns needs it.
@@ -53,51 +55,20 @@ class Server:
         return (self.directory / "log").read_text()
 
 
-class Knot(Server):
-    """Accepts updates with a key of Knot's `keymgr`, and with one of BIND's `tsig-keygen`."""
+class Primary(Server):
+    """A name server that accepts updates and transfers with a key of BIND's `tsig-keygen`."""
 
     ttl_seconds = 1
 
-    def __init__(self, mesh: Mesh) -> None:
-        super().__init__(mesh, "knot")
+    def __init__(self, mesh: Mesh, name: str) -> None:
+        super().__init__(mesh, name)
         self.name_server = free_address()
-        self.keymgr_key = self.new_keymgr_key()
         self.bind_key = self.run("/usr/sbin/tsig-keygen", "-a", "hmac-sha512", "bind")
+        self.bind_secret = self.bind_key.split('"')[3]
+        self.own_key = dns.tsig.Key("bind", self.bind_secret, "hmac-sha512")
         # The key file that `settings` writes.
-        self.key = self.keymgr_key
-        bind_secret = self.bind_key.split('"')[3]
-        self.own_key = dns.tsig.Key("bind", bind_secret, "hmac-sha512")
+        self.key = self.bind_key
         (self.directory / "zone").write_text(f"@ 300 SOA {SOA}\n@ 300 NS ns.other.example.\n")
-        (self.directory / "knot.conf").write_text(f"""
-server:
-  listen: {self.name_server.replace(":", "@")}
-  rundir: {self.directory}
-  udp-workers: 1
-  tcp-workers: 1
-  background-workers: 1
-log:
-  - target: stderr
-    any: debug
-database:
-  storage: {self.directory}
-{self.keymgr_key}
-  - id: bind
-    algorithm: hmac-sha512
-    secret: {bind_secret}
-acl:
-  - id: keys
-    key: [shoal, bind]
-    action: [update, transfer]
-zone:
-  - domain: {APEX}
-    file: {self.directory}/zone
-    acl: keys
-""")
-        self.start("/usr/sbin/knotd", "--config=knot.conf")
-        eventually("Knot serves the zone", lambda: resolve(self.name_server, APEX, "SOA"))
-
-    def new_keymgr_key(self) -> str:
-        return self.run("/usr/sbin/keymgr", "-t", "shoal", "hmac-sha256")
 
     def settings(self, directory: Path) -> str:
         (directory / "tsig.key").write_text(self.key)
@@ -113,15 +84,93 @@ name_servers = ["{self.name_server}"]
         update.update.extend(map(rrset, records))
         host, port = split(self.name_server)
         assert dns.query.tcp(update, host, 10, port).rcode() == dns.rcode.NOERROR
+        eventually("the records are served", lambda: self.records() >= set(records))
 
     def records(self) -> set[Record]:
         host, port = split(self.name_server)
         transfer = dns.query.xfr(host, APEX, port=port, keyring=self.own_key, relativize=False)
-        return {
-            Record(name.to_text(omit_final_dot=True), value.rdtype.name, value.to_text(), ttl)
+        records = (
+            Record(
+                name.to_text(omit_final_dot=True),
+                dns.rdatatype.to_text(value.rdtype),
+                value.to_text(),
+                ttl,
+            )
             for name, ttl, value in dns.zone.from_xfr(transfer, relativize=False).iterate_rdatas()
-            if value.rdtype not in (dns.rdatatype.SOA, dns.rdatatype.NS)
-        }
+        )
+        records = (it for it in records if (it.name, it.type) != (APEX, "NS"))
+        return {it for it in records if it.type not in GENERATED_TYPES}
+
+
+class Knot(Primary):
+    """Also accepts a key of Knot's `keymgr`."""
+
+    def __init__(self, mesh: Mesh) -> None:
+        super().__init__(mesh, "knot")
+        self.keymgr_key = self.new_keymgr_key()
+        self.key = self.keymgr_key
+        (self.directory / "knot.conf").write_text(f"""
+server:
+  listen: {self.name_server.replace(":", "@")}
+  rundir: {self.directory}
+  udp-workers: 1
+  tcp-workers: 1
+  background-workers: 1
+log:
+  - target: stderr
+    any: debug
+database:
+  storage: {self.directory}
+{self.keymgr_key}
+  - id: bind
+    algorithm: hmac-sha512
+    secret: {self.bind_secret}
+acl:
+  - id: keys
+    key: [shoal, bind]
+    action: [update, transfer]
+zone:
+  - domain: {APEX}
+    file: {self.directory}/zone
+    acl: keys
+""")
+        self.start("/usr/sbin/knotd", "--config=knot.conf")
+        eventually("Knot serves the zone", lambda: resolve(self.name_server, APEX, "SOA"))
+
+    def new_keymgr_key(self) -> str:
+        return self.run("/usr/sbin/keymgr", "-t", "shoal", "hmac-sha256")
+
+
+class Bind(Primary):
+    """Signs the zone inline, so its answers follow an update a moment later."""
+
+    def __init__(self, mesh: Mesh) -> None:
+        super().__init__(mesh, "bind")
+        host, port = split(self.name_server)
+        (self.directory / "named.conf").write_text(f"""
+{self.bind_key}
+controls {{ }};
+options {{
+  directory "{self.directory}";
+  pid-file none;
+  session-keyfile none;
+  listen-on port {port} {{ {host}; }};
+  listen-on-v6 {{ none; }};
+  recursion no;
+  dnssec-validation no;
+  notify no;
+}};
+zone "{APEX}" {{
+  type primary;
+  file "zone";
+  dnssec-policy default;
+  inline-signing yes;
+  allow-update {{ key bind; }};
+  allow-transfer {{ key bind; }};
+}};
+""")
+        self.start("/usr/sbin/named", "-g", "-n", "1", "-c", "named.conf")
+        eventually("BIND has signed the zone", lambda: resolve(self.name_server, APEX, "NSEC"))
 
 
 class Moto(Server):
@@ -143,7 +192,8 @@ class Moto(Server):
 
     def settings(self, directory: Path) -> str:
         url = f"http://{self.address}"
-        return route53.settings(directory, secrets.token_urlsafe(30), url, self.name_server)
+        table = route53.settings(directory, secrets.token_urlsafe(30), url)
+        return f'{table}name_servers = ["{self.name_server}"]\n'
 
     def add(self, *records: Record) -> None:
         sets = map(route53.describe_set, route53.group(list(records)).values())

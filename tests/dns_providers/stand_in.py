@@ -8,7 +8,7 @@ from pathlib import Path
 from urllib.parse import parse_qsl
 
 from harness.origin import Reply, Request, ScriptedOrigin
-from zone import NameServer, Record, Zone
+from zone import APEX, NameServer, Record, Zone
 
 
 @dataclass
@@ -27,7 +27,7 @@ class Call:
 
     def __str__(self) -> str:
         request = self.request
-        line = f"{request.at:.1f} {request.method} {request.target} {request.body.decode()}"
+        line = f"{request.at:.1f} {request.method} {request.target} {request.body[:500].decode()}"
         if not self.reply:
             return f"{line} -> no reply"
         cause = self.reply.body.decode() if self.reply.status >= 400 else ""
@@ -39,9 +39,10 @@ class StandIn:
 
     ttl_seconds = 1
 
-    def __init__(self) -> None:
+    def __init__(self, apex: str = APEX) -> None:
+        self.apex = apex
         self.zone = Zone()
-        self.dns = NameServer(self.zone.served)
+        self.dns = NameServer(self.served, apex)
         self.name_server = self.dns.address
         self.calls: list[Call] = []
         # Small, so that a name with three records needs a second page.
@@ -61,6 +62,10 @@ class StandIn:
     def settings(self, directory: Path) -> str:
         """Writes the credential into the directory of the site file."""
         raise NotImplementedError
+
+    def served(self) -> list[Record]:
+        """The records as its name server gives them."""
+        return self.zone.served()
 
     def serve(self, request: Request) -> Reply:
         call = Call(request)

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from socketserver import BaseRequestHandler, ThreadingTCPServer, ThreadingUDPServer
+from typing import Any
 
 import dns.flags
 import dns.message
@@ -23,6 +24,8 @@ APEX = "shop.example"
 SOA = f"ns.{APEX}. hostmaster.{APEX}. 1 7200 900 1209600 900"
 # What name servers give for a proxied record of Cloudflare, and for an alias of Route 53.
 PROXY_ADDRESS = "127.0.9.250"
+# How long the resolvers of Let's Encrypt keep an answer at most.
+CA_CACHE_SECONDS = 60
 
 
 @dataclass(frozen=True)
@@ -35,6 +38,10 @@ class Record:
     ttl: int = 300
     # Cloudflare.
     proxied: bool = False
+    comment: str | None = None
+    tags: tuple[str, ...] = ()
+    # The keys of `settings` that are true.
+    settings: tuple[str, ...] = ()
     id: str = field(default_factory=lambda: secrets.token_hex(16), compare=False, repr=False)
     # Route 53: `HostedZoneId` and `EvaluateTargetHealth` of an alias, whose target is `value`.
     alias: tuple[str, str] | None = None
@@ -90,12 +97,13 @@ class Zone:
         return [{it.value for it in look_up(state, name, kind) or []} for state in states]
 
 
-def look_up(records: list[Record], name: str, kind: str) -> list[Record] | None:
+def look_up(records: list[Record], name: str, kind: str, apex: str = APEX) -> list[Record] | None:
     """The answer to a query, or None for NXDOMAIN (RFC 4592 §3.3.1)."""
-    records = [Record(APEX, "SOA", SOA), Record(APEX, "NS", f"ns.{APEX}."), *records]
+    records = [Record(apex, "SOA", SOA), Record(apex, "NS", f"ns.{apex}."), *records]
+    names = {it.name for it in records}
 
     def exists(node: str) -> bool:
-        return any(is_within(it.name, node) for it in records)
+        return node in names or any(is_within(it, node) for it in names)
 
     encloser = name
     while not exists(encloser):
@@ -111,6 +119,12 @@ def look_up(records: list[Record], name: str, kind: str) -> list[Record] | None:
     return [replace(it, name=name) for it in found if it.type in (kind, "CNAME")]
 
 
+def referral(records: list[Record], name: str, kind: str, apex: str) -> list[Record]:
+    """The `NS` set of the delegation that has `name`. The parent answers only for its `DS`."""
+    cuts = [it for it in records if it.type == "NS" and it.name != apex]
+    return [it for it in cuts if is_within(name, it.name) and (name, kind) != (it.name, "DS")]
+
+
 def is_within(name: str, ancestor: str) -> bool:
     return f".{name}".endswith(f".{ancestor}")
 
@@ -124,14 +138,19 @@ def rrset(record: Record) -> dns.rrset.RRset:
 class NameServer:
     """Serves `records()` over TCP and UDP, at a free port of loopback."""
 
-    def __init__(self, records: Callable[[], list[Record]]) -> None:
+    def __init__(self, records: Callable[[], list[Record]], apex: str = APEX) -> None:
         self.records = records
+        self.apex = apex
         self.queries = 0
+        # The clients' addresses, once for each TCP connection.
+        self.connections: list[tuple[str, int]] = []
         self.address = free_address()
         respond = self.respond
+        connections = self.connections
 
         class Stream(BaseRequestHandler):
             def handle(self) -> None:
+                connections.append(self.client_address)
                 with suppress(EOFError, ConnectionError):
                     while True:
                         query, _ = dns.query.receive_tcp(self.request)
@@ -158,24 +177,50 @@ class NameServer:
         response = dns.message.make_response(query)
         question = query.question[0]
         name = question.name.to_text(omit_final_dot=True).lower()
-        if not is_within(name, APEX):
+        kind = dns.rdatatype.to_text(question.rdtype)
+        if not is_within(name, self.apex):
             response.set_rcode(dns.rcode.REFUSED)
             return response
+        records = self.records()
+        if servers := referral(records, name, kind, self.apex):
+            response.authority = [rrset(record) for record in servers]
+            return response
         response.flags |= dns.flags.AA
-        found = look_up(self.records(), name, dns.rdatatype.to_text(question.rdtype))
+        found = self.answer(records, name, kind)
         response.answer = [rrset(record) for record in found or []]
         if not found:
-            response.authority = [rrset(Record(APEX, "SOA", SOA))]
+            response.authority = [rrset(Record(self.apex, "SOA", SOA))]
         if found is None:
             response.set_rcode(dns.rcode.NXDOMAIN)
         return response
 
+    def answer(self, records: list[Record], name: str, kind: str) -> list[Record] | None:
+        return look_up(records, name, kind, self.apex)
+
+
+class CachingResolver(NameServer):
+    """Keeps an answer for its TTL, as the resolver of a CA does."""
+
+    def __init__(self, records: Callable[[], list[Record]]) -> None:
+        self.cache: dict[tuple[str, str], tuple[float, list[Record]]] = {}
+        super().__init__(records)
+
+    def answer(self, records: list[Record], name: str, kind: str) -> list[Record] | None:
+        expires_at, found = self.cache.get((name, kind), (0, None))
+        if time.monotonic() >= expires_at and (found := super().answer(records, name, kind)):
+            self.cache[name, kind] = time.monotonic() + min(found[0].ttl, CA_CACHE_SECONDS), found
+        return found
+
 
 def resolve(name_server: str, name: str, kind: str = "A") -> set[str]:
     """The values that a name server gives, those of a CNAME included."""
+    return {value.to_text() for values in ask(name_server, name, kind).answer for value in values}
+
+
+def ask(name_server: str, name: str, kind: str = "A", **options: Any) -> dns.message.Message:
+    """`options` are those of `make_query`."""
     host, port = split(name_server)
-    response = dns.query.tcp(dns.message.make_query(name, kind), host, 10, port)
-    return {value.to_text() for values in response.answer for value in values}
+    return dns.query.tcp(dns.message.make_query(name, kind, **options), host, 10, port)
 
 
 def split(address: str) -> tuple[str, int]:
