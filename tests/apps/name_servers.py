@@ -15,11 +15,8 @@ REFRESH_SECONDS = 2
 
 def start_all(zones, domains):
     """`zones` has the lines of each zone file. `tsig.key` gets the least rights for `domains`."""
-    challenges = {f"_acme-challenge.{it.removeprefix('*.')}" for it in domains}
-    owners = [f'"{name}."' for name in [*domains, *challenges]]
     for address in RESOLVER, PRIMARY, SECONDARY:
         run(f"ip address add {address}/24 dev switch")
-    run("umask 077; keymgr -t shoal hmac-sha256 > tsig.key")
     Path("primary").mkdir()
     Path("secondary").mkdir()
     for zone, records in zones.items():
@@ -33,18 +30,10 @@ def start_all(zones, domains):
         ]
         Path(f"primary/{zone}.zone").write_text("\n".join(lines) + "\n")
     primary = f"""
-include: {Path("tsig.key").resolve()}
-acl:
+{create_key(domains)}
   - id: transfer
     address: {SECONDARY}
     action: transfer
-  - id: shoal
-    key: shoal
-    action: update
-    update-type: [A, AAAA, CNAME, TXT]
-    update-owner: name
-    update-owner-match: equal
-    update-owner-name: [{", ".join(owners)}]
 template:
   - id: default
     storage: .
@@ -63,6 +52,28 @@ template:
     start_knot("primary", PRIMARY, primary, zones)
     start_knot("secondary", SECONDARY, secondary, zones)
     start_unbound(zones)
+
+
+def create_key(domains):
+    """Writes `tsig.key`, and returns Knot's settings with its ACL, which is called `shoal`."""
+    run("umask 077; keymgr -t shoal hmac-sha256 > tsig.key")
+    challenges = {f"_acme-challenge.{it.removeprefix('*.')}" for it in domains}
+    owners = [f'"{name}."' for name in [*domains, *challenges]]
+    return f"""
+include: {Path("tsig.key").resolve()}
+acl:
+  - id: shoal
+    key: shoal
+    action: update
+    update-type: [A, AAAA, CNAME, NS, TXT]
+    update-owner: name
+    update-owner-match: equal
+    update-owner-name: [{", ".join(owners)}]"""
+
+
+def delegation_names(zone):
+    """The names that the mesh writes for `delegate`."""
+    return [zone, *(f"ns{number}-{zone}" for number in (1, 2, 3, 4))]
 
 
 def start_knot(role, address, settings, zones):
@@ -86,6 +97,7 @@ zone:
         + "".join(f"  - domain: {zone}\n" for zone in zones)
     )
     start(f"knotd -c {home}/knot.conf 2> {role}.log")
+    kit.until(f"{role} listens", lambda: kit.is_listening(53, address))
     kit.until(role, lambda: all(lookup(address, zone, "SOA", check=False) for zone in zones))
 
 

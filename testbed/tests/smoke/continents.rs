@@ -88,6 +88,16 @@ fn launch_of_paid_video_survives_a_new_machine_a_dead_shield_and_a_dead_origin()
     }
 }
 
+#[test]
+fn nearest_edge_serves_each_region_through_a_failure_and_the_undoing() {
+    let programs =
+        ["sbin/knotd", "sbin/unbound", "sbin/named", "sbin/nft", "bin/kdig", "bin/pebble"];
+    match programs.into_iter().find(|it| !Path::new("/usr").join(it).exists()) {
+        None => run_script("nearest_edge.py"),
+        Some(program) => skip::missing(program),
+    }
+}
+
 fn run_script(name: &str) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let python = root.join("target/app-tools/bin/python");
