@@ -1,7 +1,7 @@
 //! The records of a site follow its edges at a DNS provider, and never take the site down.
 //!
-//! Each test is the function of its name in a script in `tests/dns_providers`. Knot, moto and
-//! pebble are real; Cloudflare and Route 53 are stand-ins that follow their documents.
+//! Each test is the function of its name in a script in `tests/dns_providers`. Knot, BIND, moto
+//! and pebble are real; Cloudflare and Route 53 are stand-ins that follow their documents.
 
 use std::path::Path;
 
@@ -11,9 +11,10 @@ use super::{run, with_all};
 use crate::cluster::stage;
 
 const KNOT: [&str; 3] = ["/usr/sbin/knotd", "/usr/sbin/keymgr", "/usr/sbin/tsig-keygen"];
+const BIND: [&str; 2] = ["/usr/sbin/named", "/usr/sbin/tsig-keygen"];
 const PEBBLE: [&str; 2] = ["pebble", "openssl"];
 
-/// After `=` come the programs that a test needs besides Python.
+/// After `=` come the programs that a test needs besides those of `check`.
 macro_rules! checks {
     ($script:literal: $($name:ident $(= $programs:expr)?,)+) => {
         $(#[test]
@@ -65,10 +66,59 @@ checks! {
     hanging_provider_delays_no_change_purge_or_request,
 }
 
+checks! {
+    "batches.py":
+    dead_edge_leaves_500_names_at_cloudflare,
+    dead_edge_leaves_500_names_at_route53,
+    dead_edge_leaves_500_names_at_knot = KNOT,
+    refused_name_keeps_no_other_from_losing_an_address,
+    failed_page_of_a_zone_is_not_taken_for_its_end,
+}
+
+checks! {
+    "peculiarities.py":
+    revoked_credential_is_a_problem_before_an_edge_dies,
+    temporary_keys_of_aws_are_refused,
+    zone_that_cloudflare_lists_in_unicode_gets_records,
+    automatic_ttl_of_cloudflare_counts_as_300_seconds,
+    restore_brings_back_comments_tags_and_settings,
+    private_zone_of_route53_is_in_sync_when_its_change_is,
+    inline_signing_of_bind_fails_no_write = BIND,
+    restore_of_a_cname_beside_a_txt_leaves_the_addresses_at_knot = KNOT,
+    restore_of_a_cname_beside_a_txt_leaves_the_addresses_at_bind = BIND,
+    ca_that_caches_challenges_refuses_none_at_route53 = PEBBLE,
+    ca_that_caches_challenges_refuses_none_at_cloudflare = PEBBLE,
+}
+
+checks! {
+    "delegation.py":
+    zone_is_delegated_and_taken_back_at_route53,
+    zone_is_delegated_and_taken_back_at_cloudflare,
+    addresses_stay_without_two_machines,
+    addresses_stay_without_a_database,
+    edge_is_no_name_server_until_port_53_is_free_for_udp_and_tcp,
+    name_server_works_behind_a_nat_and_beside_a_stub = ["/usr/sbin/nft"],
+    name_in_use_is_not_delegated_at_cloudflare,
+    name_in_use_is_not_delegated_at_route53,
+    name_in_use_is_not_delegated_at_knot = KNOT,
+    foreign_delegation_is_replaced_only_with_consent_and_comes_back,
+    addresses_stay_if_the_key_may_not_write_the_ns_set,
+    name_with_a_rare_type_keeps_its_addresses_at_knot = KNOT,
+    name_with_a_rare_type_keeps_its_addresses_at_bind_and_dnssec_is_named = BIND,
+    cname_that_cloudflare_flattens_is_not_in_sync,
+    dead_name_server_changes_only_the_addresses_of_its_names,
+    restart_of_a_name_server_writes_nothing = PEBBLE,
+    retire_waits_for_the_ttl_of_the_name_servers,
+    removed_domain_key_or_site_gets_its_addresses_back,
+    name_servers_leave_out_an_edge_that_lacks_https = PEBBLE,
+    location_is_shown_and_rtts_that_contradict_it_are_a_problem,
+    other_regions_stand_in_while_those_of_a_site_have_no_edge,
+}
+
 fn check(script: &str, name: &str, programs: &[&[&str]]) {
     let python = python("dns-tools");
     let mut programs = programs.concat();
-    programs.push(&python);
+    programs.extend([python.as_str(), "unshare", "ip"]);
     with_all(&programs, async || {
         let _turn = stage::turn().await?;
         let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/dns_providers");
