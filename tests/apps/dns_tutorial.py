@@ -16,11 +16,14 @@ from pathlib import Path
 import kit
 import name_servers
 import tutorial_kit
-from name_servers import PRIMARY, RESOLVER, SECONDARY, lookup, serial
+from name_servers import PRIMARY, RESOLVER, SECONDARY, delegation_names, lookup, serial
 from tutorial_kit import IPV4, IPV6, OUTSIDE, Machine, run
 
 SHOP = "shop.example"
+# These keep plain addresses.
 NAMES = [SHOP, f"*.{SHOP}"]
+WWW = f"www.{SHOP}"
+ZONE = f"cdn.{SHOP}"
 BLOG = "blog.example"
 BLOG_NAMES = [BLOG, f"*.{BLOG}", f"www.{BLOG}"]
 OLD_ADDRESS = f"{IPV4}99"
@@ -47,25 +50,31 @@ VIEWERS = (f"viewer-{number}.{SHOP}" for number in itertools.count())
 kit.TIMEOUT = 120
 
 
-def follow_tutorial(*families):
+def follow_tutorial(*families, delegates=True):
     tutorial_kit.start_outside(*families)
-    name_servers.start_all(ZONES, NAMES + BLOG_NAMES)
+    name_servers.start_all(ZONES, [*NAMES, WWW, *BLOG_NAMES, *delegation_names(ZONE)])
     tutorial_kit.start_ca(IPV4, f"{SECONDARY}:53")
     machines = [Machine(number, *families) for number in (1, 2, 3)]
     tutorial_kit.follow(tutorial_kit.FIRST_STEPS, machines, IPV4)
     shutil.copy("tsig.key", machines[0].home)
-    tutorial_kit.follow(with_knot(tutorial_kit.DNS_STEP), machines, IPV4)
+    (machines[0].home / "cities.csv").write_text("0.0.0.0/0,DE\n::/0,DE\n")
+    step = with_knot(tutorial_kit.DNS_STEP, delegates).replace("cities.mmdb", "cities.csv")
+    tutorial_kit.follow(step, machines, IPV4)
     wait_for_records(machines)
+    if delegates:
+        assert lookup(SECONDARY, WWW, "CNAME") == {f"site.{ZONE}."}
     return machines
 
 
-def with_knot(step):
+def with_knot(step, delegates):
     """Replaces the tutorial's provider with the one that the guide has for RFC 2136."""
     table = r"\[\[dns_provider\]\]\n(?:\w.*\n)+"
     guide = (tutorial_kit.DOCS / "guides/dns.md").read_text()
     provider = next(it for it in re.findall(table, guide) if '"rfc2136"' in it)
     if not HAS_DEFAULT_TTL:
         provider += f"ttl_seconds = {TTL_SECONDS}\n"
+    if delegates:
+        provider += re.search(r"^delegate = .*\n", step, re.MULTILINE)[0]
     return re.sub(table, provider, step)
 
 
@@ -149,7 +158,7 @@ def kill_and_revive(machines, victim, role):
     assert removed
     assert all(lookup(SECONDARY, name) == living for name in NAMES)
     for _ in range(10):
-        assert {visit(SHOP), visit(next(VIEWERS))} <= living
+        assert {visit(SHOP), visit(WWW), visit(next(VIEWERS))} <= living
 
     victim.node.wait()
     run(f"ip link set port{victim.number} up")
@@ -168,7 +177,7 @@ def failover():
     machines = follow_tutorial(IPV4)
     certificates = machines[1].json("shoal get certificates")["certificates"]
     assert set(NAMES) <= {it["name"] for it in certificates}, certificates
-    assert Path("pebble-14000.log").read_text().count("Issued certificate") == 2
+    assert Path("pebble-14000.log").read_text().count("Issued certificate") == 3
     for address, name in itertools.product(addresses(machines), [SHOP, next(VIEWERS)]):
         visit(name, f"--connect-to ::{address}:")
     assert {visit(SHOP), visit(next(VIEWERS))} <= addresses(machines)
@@ -258,7 +267,7 @@ def refused_apply(machine, flags=""):
 
 
 def takeover():
-    machines = follow_tutorial(IPV4)
+    machines = follow_tutorial(IPV4, delegates=False)
     # The provider is in the mesh already, and this node has never seen its key file.
     operator = machines[1]
     file = operator.home / "blog.toml"
