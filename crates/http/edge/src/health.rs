@@ -34,7 +34,7 @@ pub(crate) fn answer(world: &World, request: &Request) -> Option<Response> {
 fn condition(world: &World) -> String {
     let known = world.ledger.knowledge();
     if known.state.draining_since(&world.name).is_some() {
-        return format!("draining {}\n", known.state.zone().map_or(0, |zone| zone.ttl_seconds));
+        return format!("draining {}\n", known.state.dns_ttl_seconds().unwrap_or(0));
     }
     let is_leased = known.valid_until.is_some_and(|until| world.host.now() <= until);
     if is_leased { "serving\n".into() } else { "fenced\n".into() }

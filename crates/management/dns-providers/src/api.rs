@@ -3,17 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dns_records::{Error, Listing, Purpose, ancestors};
+use follow::join_all;
 use http::header::{RETRY_AFTER, USER_AGENT};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use http_client::endpoint::{Endpoint, Response};
 use ports::Origins;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::{Call, Error, Zone, ancestors};
+use crate::{Call, Zone};
 
 /// Pages of one list.
 pub(crate) const PAGES_MAX: usize = 100;
+/// Names that are read one by one, and at once. More are read with the whole zone.
+const FEW_NAMES: usize = 3;
+const CALLS_MAX: usize = 8;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// After a 429 without `Retry-After`, and at most.
 const PAUSE: Duration = Duration::from_secs(60);
@@ -119,6 +124,47 @@ impl Api {
         *known = Some((Instant::now(), zones.clone()));
         nearest(name, &zones?)
     }
+}
+
+/// How an API lists the records of a zone.
+pub(crate) trait Lists: Sync {
+    /// Fills `listings` from the whole zone. Returns false if that has more than `pages_max` pages.
+    fn list_all<'a>(&'a self, listings: &'a mut [Listing], pages_max: usize) -> Call<'a, bool>;
+    /// Fills one listing.
+    fn list_one(&self, listing: Listing) -> Call<'_, Listing>;
+}
+
+/// Reads `listings` with the whole zone, unless that takes more calls than there are names.
+pub(crate) async fn read(api: &dyn Lists, listings: Vec<Listing>) -> Vec<Result<Listing, Error>> {
+    // Only the whole zone shows the names below a delegation.
+    let has_delegation = listings.iter().any(|it| it.set.purpose == Purpose::Delegation);
+    if has_delegation || listings.len() > FEW_NAMES {
+        let mut filled = listings.clone();
+        let pages_max = if has_delegation { PAGES_MAX } else { listings.len().min(PAGES_MAX) };
+        match api.list_all(&mut filled, pages_max).await {
+            Ok(true) => return filled.into_iter().map(Ok).collect(),
+            Ok(false) => {}
+            Err(error) => return vec![Err(error); listings.len()],
+        }
+    }
+    let calls = &Semaphore::new(CALLS_MAX);
+    join_all(listings.into_iter().map(|listing| async move {
+        let _turn = calls.acquire().await;
+        api.list_one(listing).await
+    }))
+    .await
+}
+
+/// Those of `listings` that a record of `name` belongs to. The others learn if it is below them.
+pub(crate) fn listings_of<'a>(
+    listings: &'a mut [Listing],
+    name: &'a str,
+) -> impl Iterator<Item = &'a mut Listing> {
+    listings.iter_mut().filter_map(move |listing| {
+        let before = name.strip_suffix(&listing.set.name)?;
+        listing.has_children |= before.ends_with('.');
+        before.is_empty().then_some(listing)
+    })
 }
 
 fn nearest(name: &str, zones: &[Zone]) -> Result<Zone, Error> {

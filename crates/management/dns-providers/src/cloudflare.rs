@@ -1,12 +1,13 @@
 //! Cloudflare's API, version 4.
 //!
 //! A batch is one transaction, but its records reach the name servers one by one, and it has no
-//! conditions. So records are added by one batch and deleted by the next. Each batch also patches
-//! the records that stay, which fails it if one of them is gone.
+//! conditions. So records are added by one batch and deleted by the next. Each batch also patches a
+//! record of each name that stays, which fails it if that is gone.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use dns_records::{Error, Listing, Replacement, Results};
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, Method};
 use model::dns::{DnsRecord, RecordMode, RecordType};
@@ -16,18 +17,30 @@ use ports::Origins;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::api::{Api, PAGES_MAX, RateLimit};
+use crate::api::{self, Api, Lists, PAGES_MAX, RateLimit, listings_of};
+use crate::batches::{Batches, send_all};
 use crate::name_servers::{self, NameServer};
-use crate::{Call, Error, Listing, Provider, Zone, canonical};
+use crate::{Backend, Call, Zone, canonical};
 
 const URL: &str = "https://api.cloudflare.com/client/v4";
 /// At most 900 calls in five minutes. The account has 1,200, which its dashboard needs too.
 const CALL_INTERVAL: Duration = Duration::from_millis(600);
 const BURST: u32 = 400;
+/// Changes in one batch of the free plan.
+const CHANGES_MAX: usize = 200;
+/// Records in one page: half a megabyte.
+const PAGE_RECORDS: usize = 1_000;
+/// The TTL "Auto" as the API has it, and as resolvers get it.
+const AUTO_TTL: u32 = 1;
+const AUTO_TTL_SECONDS: u32 = 300;
+/// What a record has besides its content.
+const DETAILS: [&str; 3] = ["comment", "tags", "settings"];
 /// How many seconds the last old record waits for the name servers to have a new one.
 const PROPAGATION_SECONDS: u64 = 20;
 /// The same if it is proxied. Then the answers hide the new records.
 const PROXIED_PROPAGATION: Duration = Duration::from_secs(5);
+
+const TOO_LONG: Error = Error::TooMany("pages in a list", PAGES_MAX);
 
 pub(crate) struct Cloudflare {
     api: Api,
@@ -65,30 +78,32 @@ impl Cloudflare {
         }
     }
 
-    /// All pages of a list. `path` ends with a parameter.
-    async fn list(&self, path: &str) -> Result<Vec<Value>, Error> {
+    /// All pages of a list, unless it has more than `pages_max`. `path` ends with a parameter.
+    async fn list(&self, path: &str, pages_max: usize) -> Result<Option<Vec<Value>>, Error> {
         let mut all = Vec::new();
-        for page in 1..=PAGES_MAX as u64 {
-            let json =
+        for page in 1..=pages_max as u64 {
+            let mut json =
                 self.call(Method::GET, &format!("{path}&page={page}"), String::new()).await?;
-            let items = json["result"].as_array().ok_or(Error::Malformed("a list is missing"))?;
-            all.extend_from_slice(items);
             let pages = json["result_info"]["total_pages"].as_u64();
-            if items.is_empty() || pages.is_some_and(|pages| page >= pages) {
-                return Ok(all);
+            let items =
+                json["result"].as_array_mut().ok_or(Error::Malformed("a list is missing"))?;
+            let is_last = items.is_empty() || pages.is_some_and(|pages| page >= pages);
+            all.append(items);
+            if is_last || pages > Some(pages_max as u64) {
+                return Ok(is_last.then_some(all));
             }
         }
-        Err(Error::TooMany("pages in a list", PAGES_MAX))
+        Ok(None)
     }
 
-    async fn zones(&self) -> Result<Vec<Zone>, Error> {
+    async fn list_zones(&self) -> Result<Vec<Zone>, Error> {
         let listed = match &self.zone_id {
             Some(id) => {
                 let mut json =
                     self.call(Method::GET, &format!("/zones/{id}"), String::new()).await?;
                 vec![json["result"].take()]
             }
-            None => self.list("/zones?per_page=50").await?,
+            None => self.list("/zones?per_page=50", PAGES_MAX).await?.ok_or(TOO_LONG)?,
         };
         let zone = |json: &Value| {
             let servers = json["name_servers"].as_array().into_iter().flatten();
@@ -101,108 +116,245 @@ impl Cloudflare {
         };
         listed.iter().map(zone).collect()
     }
-
-    /// Changes `from` into `to` in one transaction.
-    async fn batch(&self, from: &Listing, to: &[DnsRecord]) -> Result<(), Error> {
-        let mut deletes = Vec::new();
-        let mut patches = Vec::new();
-        let mut posts = Vec::new();
-        let mut missing = Vec::from_iter(to);
-        for (old, id) in &from.records {
-            let same = missing.iter().position(|it| (it.kind, &it.value) == (old.kind, &old.value));
-            match same.map(|at| missing.swap_remove(at)) {
-                None => deletes.push(json!({ "id": id })),
-                // The values of other ACME clients may go at any time.
-                Some(new) if new.kind == RecordType::Txt => {}
-                Some(new) => {
-                    let is_proxied = new.mode == RecordMode::Proxied;
-                    patches
-                        .push(json!({ "id": id, "ttl": new.ttl_seconds, "proxied": is_proxied }));
-                }
-            }
-        }
-        for DnsRecord { kind, value, mode, ttl_seconds } in missing {
-            posts.push(json!({
-                "type": kind.as_str(),
-                "name": from.name,
-                "content": value,
-                "ttl": ttl_seconds,
-                "proxied": *mode == RecordMode::Proxied,
-            }));
-        }
-        let body = json!({ "deletes": deletes, "patches": patches, "posts": posts }).to_string();
-        let path = format!("/zones/{}/dns_records/batch", from.zone.id);
-        self.call(Method::POST, &path, body).await.map(drop)
-    }
 }
 
-impl Provider for Cloudflare {
-    fn zone<'a>(&'a self, name: &'a str) -> Call<'a, Zone> {
-        Box::pin(self.api.zone(name, Box::pin(self.zones())))
-    }
+/// The API, for one zone.
+struct InZone<'a>(&'a Cloudflare, &'a Zone);
 
-    fn read(&self, mut listing: Listing) -> Call<'_, Listing> {
+impl Backend for Cloudflare {
+    fn zones<'a>(&'a self, names: &'a [&'a str]) -> Results<'a, Arc<Zone>> {
         Box::pin(async move {
-            let name = percent::component(&listing.name);
-            let path = format!("/zones/{}/dns_records?name={name}&per_page=100", listing.zone.id);
-            for json in self.list(&path).await? {
-                // A filter that is ignored must not lead to the records of other names.
-                if canonical(text(&json, "name")?) != listing.name {
-                    continue;
-                }
-                let ttl = json["ttl"].as_u64().and_then(|it| it.try_into().ok());
-                let ttl = ttl.ok_or(Error::Malformed("a record has no TTL"))?;
-                let content = text(&json, "content")?;
-                let added = listing.add(text(&json, "type")?, content, ttl, text(&json, "id")?);
-                if let Some(record) = added.filter(|_| json["proxied"] == true) {
-                    record.mode = RecordMode::Proxied;
-                }
+            let mut zones = Vec::new();
+            for name in names {
+                zones.push(self.api.zone(name, Box::pin(self.list_zones())).await.map(Arc::new));
             }
-            Ok(listing)
+            zones
         })
     }
 
-    fn replace<'a>(&'a self, from: &'a Listing, to: &'a [DnsRecord]) -> Call<'a, Option<String>> {
+    fn read<'a>(&'a self, zone: &'a Zone, listings: Vec<Listing>) -> Results<'a, Listing> {
+        Box::pin(async move { api::read(&InZone(self, zone), listings).await })
+    }
+
+    fn replace<'a>(
+        &'a self,
+        zone: &'a Zone,
+        all: Vec<&'a Replacement>,
+    ) -> Results<'a, Option<String>> {
         Box::pin(async move {
-            let old = from.records();
-            let is_in = |record: &DnsRecord, list: &[DnsRecord]| {
-                list.iter().any(|it| it.value == record.value)
+            let api = InZone(self, zone);
+            let additions = Vec::from_iter(all.iter().map(|it| addition(it)));
+            let first = Vec::from_iter(
+                additions.iter().zip(&all).map(|(added, all)| added.as_ref().unwrap_or(all)),
+            );
+            let mut results = send_all(&api, &first).await;
+            let open = (0..all.len()).filter(|at| additions[*at].is_some() && results[*at].is_ok());
+            let open = Vec::from_iter(open);
+            let steps = Vec::from_iter(open.iter().map(|at| (first[*at], all[*at])));
+            for (at, result) in open.into_iter().zip(api.delete_old(&steps).await) {
+                results[at] = result;
+            }
+            results
+        })
+    }
+}
+
+impl InZone<'_> {
+    /// The second step of replacements, each given with its first.
+    async fn delete_old(
+        &self,
+        steps: &[(&Replacement, &Replacement)],
+    ) -> Vec<Result<Option<String>, Error>> {
+        let is_served = self.wait_until_served(steps).await;
+        let empty =
+            steps.iter().map(|(_, it)| Listing::empty(it.from.set.clone(), it.from.zone.clone()));
+        let listings = api::read(self, empty.collect()).await;
+        let second =
+            steps.iter().zip(listings).zip(is_served).map(|(((first, whole), from), is_served)| {
+                let from = from?;
+                if !is_served {
+                    return Err(Error::refused(
+                        "its name servers lack the new records, so the old ones stay",
+                    ));
+                }
+                match DnsRecord::are_alike(&from.records(), &first.to) {
+                    true => Ok(Replacement { from, ..Replacement::clone(whole) }),
+                    false => Err(Error::refused("the records have changed meanwhile")),
+                }
+            });
+        let second = Vec::from_iter(second);
+        let mut sent = send_all(self, &Vec::from_iter(second.iter().flatten())).await.into_iter();
+        second
+            .into_iter()
+            .filter_map(|it| it.map_or_else(|error| Some(Err(error)), |_| sent.next()))
+            .collect()
+    }
+
+    /// Waits until each name server that answers has a record that stays, and says where that is so.
+    async fn wait_until_served(&self, steps: &[(&Replacement, &Replacement)]) -> Vec<bool> {
+        let is_proxied =
+            |it: &Replacement| it.from.found.iter().any(|(it, _)| it.mode == RecordMode::Proxied);
+        if steps.iter().any(|(_, it)| is_proxied(it)) {
+            sleep(PROXIED_PROPAGATION).await;
+        }
+        let keeps_one = |it: &Replacement| it.to.iter().any(|new| is_in(new, &it.from.records()));
+        let mut is_served =
+            Vec::from_iter(steps.iter().map(|(_, it)| is_proxied(it) || keeps_one(it)));
+        for _ in 0..PROPAGATION_SECONDS {
+            let open = Vec::from_iter((0..steps.len()).filter(|at| !is_served[*at]));
+            if open.is_empty() {
+                break;
+            }
+            sleep(Duration::from_secs(1)).await;
+            let sets = Vec::from_iter(open.iter().map(|at| &steps[*at].1.from.set));
+            for (at, servers) in open.into_iter().zip(name_servers::ask(self.1, &sets).await) {
+                let mut answered = servers.iter().filter(|it| it.error.is_none());
+                is_served[at] = answered.all(|server| {
+                    steps[at].1.to.iter().any(|it| server.values.contains(&it.value))
+                });
+            }
+        }
+        is_served
+    }
+
+    async fn fill(
+        &self,
+        listings: &mut [Listing],
+        filter: &str,
+        pages_max: usize,
+    ) -> Result<bool, Error> {
+        let path = format!("/zones/{}/dns_records?{filter}per_page={PAGE_RECORDS}", self.1.id);
+        let Some(records) = self.0.list(&path, pages_max).await? else { return Ok(false) };
+        for json in &records {
+            // A filter that is ignored must not lead to the records of other names.
+            for listing in listings_of(listings, &canonical(text(json, "name")?)) {
+                add(listing, json)?;
+            }
+        }
+        Ok(true)
+    }
+}
+
+impl Lists for InZone<'_> {
+    fn list_all<'a>(&'a self, listings: &'a mut [Listing], pages_max: usize) -> Call<'a, bool> {
+        Box::pin(self.fill(listings, "", pages_max))
+    }
+
+    fn list_one(&self, mut listing: Listing) -> Call<'_, Listing> {
+        Box::pin(async move {
+            let filter = format!("name={}&", percent::component(&listing.set.name));
+            let is_whole =
+                self.fill(std::slice::from_mut(&mut listing), &filter, PAGES_MAX).await?;
+            is_whole.then_some(listing).ok_or(TOO_LONG)
+        })
+    }
+}
+
+impl Batches for InZone<'_> {
+    fn size(&self, replacement: &Replacement) -> (usize, usize) {
+        let Batch { deletes, patches, posts } = Batch::of(&[replacement]);
+        (deletes.len() + patches.len() + posts.len(), CHANGES_MAX)
+    }
+
+    fn send<'a>(&'a self, batch: &'a [&'a Replacement]) -> Call<'a, Option<String>> {
+        Box::pin(async move {
+            let Batch { deletes, patches, posts } = Batch::of(batch);
+            let body =
+                json!({ "deletes": deletes, "patches": patches, "posts": posts }).to_string();
+            let path = format!("/zones/{}/dns_records/batch", self.1.id);
+            self.0.call(Method::POST, &path, body).await.map(|_| None)
+        })
+    }
+}
+
+/// The body of a request.
+#[derive(Default)]
+struct Batch {
+    deletes: Vec<Value>,
+    patches: Vec<Value>,
+    posts: Vec<Value>,
+}
+
+impl Batch {
+    fn of(replacements: &[&Replacement]) -> Batch {
+        let mut batch = Batch::default();
+        for Replacement { from, to, details } in replacements {
+            let fields = |record: &DnsRecord| {
+                let details =
+                    details.get(&record.value).and_then(|it| serde_json::from_str(it).ok());
+                let mut fields = Value::Object(details.unwrap_or_default());
+                let is_auto = record.ttl_seconds == AUTO_TTL_SECONDS;
+                fields["ttl"] = if is_auto { AUTO_TTL } else { record.ttl_seconds }.into();
+                fields["proxied"] = (record.mode == RecordMode::Proxied).into();
+                fields
             };
-            let added = Vec::from_iter(to.iter().filter(|it| !is_in(it, &old)).cloned());
-            let deletes = old.iter().any(|it| !is_in(it, to));
-            // A CNAME can have no record beside it.
-            let has_cname = old.iter().chain(to).any(|it| it.kind == RecordType::Cname);
-            if added.is_empty() || !deletes || has_cname {
-                return self.batch(from, to).await.map(|()| None);
+            let mut missing = Vec::from_iter(to);
+            let mut has_patch = false;
+            for (old, id) in &from.found {
+                let same =
+                    missing.iter().position(|it| (it.kind, &it.value) == (old.kind, &old.value));
+                match same.map(|at| missing.swap_remove(at)) {
+                    None => batch.deletes.push(json!({ "id": id })),
+                    // The values of other ACME clients may go at any time.
+                    Some(new) if new.kind == RecordType::Txt => {}
+                    Some(new) if has_patch && new == old && details.is_empty() => {}
+                    Some(new) => {
+                        let mut patch = fields(new);
+                        patch["id"] = id.as_str().into();
+                        batch.patches.push(patch);
+                        has_patch = true;
+                    }
+                }
             }
-            let both = [&old[..], &added].concat();
-            self.batch(from, &both).await?;
-            if old.iter().any(|it| it.mode == RecordMode::Proxied) {
-                sleep(PROXIED_PROPAGATION).await;
-            } else if added.len() == to.len() {
-                wait_until_served(from, &added).await?;
+            for new in missing {
+                let mut post = fields(new);
+                post["type"] = new.kind.as_str().into();
+                post["name"] = from.set.name.as_str().into();
+                post["content"] = new.value.as_str().into();
+                batch.posts.push(post);
             }
-            let between = self.read(Listing { records: Vec::new(), ..from.clone() }).await?;
-            if !DnsRecord::are_alike(&between.records(), &both) {
-                return Err(Error::refused("the records have changed meanwhile"));
-            }
-            self.batch(&between, to).await.map(|()| None)
-        })
+        }
+        batch
     }
 }
 
-/// Waits until each name server that answers has one of the `added` records.
-async fn wait_until_served(listing: &Listing, added: &[DnsRecord]) -> Result<(), Error> {
-    for _ in 0..PROPAGATION_SECONDS {
-        sleep(Duration::from_secs(1)).await;
-        let types = [RecordType::A, RecordType::Aaaa];
-        let served = name_servers::ask(&listing.zone, &listing.name, &types).await;
-        let mut answered = served.iter().filter(|it| it.error.is_none());
-        if answered.all(|server| added.iter().any(|it| server.values.contains(&it.value))) {
-            return Ok(());
-        }
+/// The first step of a replacement that needs two: it only adds the new records.
+fn addition(whole: &Replacement) -> Option<Replacement> {
+    let old = whole.from.records();
+    let added = Vec::from_iter(whole.to.iter().filter(|it| !is_in(it, &old)).cloned());
+    let deletes = old.iter().any(|it| !is_in(it, &whole.to));
+    // A CNAME can have no record beside it.
+    let has_cname = old.iter().chain(&whole.to).any(|it| it.kind == RecordType::Cname);
+    (!added.is_empty() && deletes && !has_cname)
+        .then(|| Replacement { to: [old, added].concat(), ..whole.clone() })
+}
+
+fn is_in(record: &DnsRecord, list: &[DnsRecord]) -> bool {
+    list.iter().any(|it| it.value == record.value)
+}
+
+fn add(listing: &mut Listing, json: &Value) -> Result<(), Error> {
+    let ttl = json["ttl"].as_u64().and_then(|it| it.try_into().ok());
+    let ttl = ttl.ok_or(Error::Malformed("a record has no TTL"))?;
+    let ttl = if ttl == AUTO_TTL { AUTO_TTL_SECONDS } else { ttl };
+    let kind = text(json, "type")?;
+    let content = text(json, "content")?;
+    let content = if ["CNAME", "NS"].contains(&kind) { &canonical(content) } else { content };
+    let Some(record) = listing.add(kind, content, ttl, text(json, "id")?) else { return Ok(()) };
+    if json["proxied"] == true {
+        record.mode = RecordMode::Proxied;
     }
-    Err(Error::refused("its name servers lack the new records, so the old ones stay"))
+    let value = record.value.clone();
+    let is_set = |key: &&str| match &json[*key] {
+        Value::Object(settings) => settings.values().any(|it| *it != false),
+        Value::Array(tags) => !tags.is_empty(),
+        other => other.as_str().is_some_and(|it| !it.is_empty()),
+    };
+    if DETAILS.iter().any(is_set) {
+        let details = DETAILS.into_iter().filter(is_set).map(|key| (key, json[key].clone()));
+        listing.details.insert(value, Value::from_iter(details).to_string());
+    }
+    Ok(())
 }
 
 fn text<'a>(json: &'a Value, key: &str) -> Result<&'a str, Error> {

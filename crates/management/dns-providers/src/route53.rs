@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dns_records::{Error, Listing, Replacement, Results};
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Method};
 use http_client::endpoint::wall_clock;
@@ -18,10 +19,11 @@ use ports::Origins;
 use quick_xml::escape::escape;
 use tokio::sync::Mutex;
 
-use crate::api::{Api, PAGES_MAX, RateLimit};
+use crate::api::{self, Api, Lists, PAGES_MAX, RateLimit, listings_of};
+use crate::batches::{Batches, send_all};
 use crate::name_servers::NameServer;
 use crate::xml::{HostedZone, RecordSet, Response};
-use crate::{Call, Error, Listing, Provider, Zone, canonical};
+use crate::{Backend, Call, Zone, canonical};
 
 const URL: &str = "https://route53.amazonaws.com";
 const VERSION: &str = "2013-04-01";
@@ -32,6 +34,12 @@ const BURST: u32 = 5;
 /// The pauses after a call that was throttled, in milliseconds.
 const RETRY_PAUSES_MS: [u64; 4] = [250, 500, 1_000, 2_000];
 
+/// Records in one batch. It may have 1,000, with 32,000 characters in their values.
+const RECORDS_MAX: usize = 1_000;
+const RECORD_CHARS: usize = 32;
+
+/// Stands among the other types of a name that has such records, until its read fails for that.
+const ROUTING_POLICY: &str = "routing policy";
 const MISSING: Error = Error::Malformed("an element is missing");
 
 pub(crate) struct Route53 {
@@ -102,7 +110,7 @@ impl Route53 {
     }
 
     /// The public zones, or the one that is named.
-    async fn zones(&self) -> Result<Vec<Zone>, Error> {
+    async fn list_zones(&self) -> Result<Vec<Zone>, Error> {
         if let Some(id) = &self.zone_id {
             let xml = self.call(&format!("/hostedzone/{id}"), "").await?;
             return Ok(xml.hosted_zone.iter().map(zone_of).collect());
@@ -122,76 +130,122 @@ impl Route53 {
         }
         Err(Error::TooMany("pages of zones", PAGES_MAX))
     }
+
+    /// The zone of `name`. A private one has no name servers.
+    async fn zone(&self, name: &str) -> Result<Arc<Zone>, Error> {
+        let zone = self.api.zone(name, Box::pin(self.list_zones())).await?;
+        let mut known = self.name_servers.lock().await;
+        if !known.contains_key(&zone.id) {
+            let xml = self.call(&format!("/hostedzone/{}", zone.id), "").await?;
+            let servers = xml.delegation_set.name_servers.items.iter();
+            known.insert(zone.id.clone(), servers.map(|it| NameServer::new(it.trim())).collect());
+        }
+        Ok(Arc::new(Zone { name_servers: known[&zone.id].clone(), ..zone }))
+    }
 }
 
-impl Provider for Route53 {
-    fn zone<'a>(&'a self, name: &'a str) -> Call<'a, Zone> {
-        Box::pin(async move {
-            let zone = self.api.zone(name, Box::pin(self.zones())).await?;
-            let mut known = self.name_servers.lock().await;
-            if !known.contains_key(&zone.id) {
-                let xml = self.call(&format!("/hostedzone/{}", zone.id), "").await?;
-                let servers = xml.delegation_set.name_servers.items.iter();
-                known.insert(
-                    zone.id.clone(),
-                    servers.map(|it| NameServer::new(it.trim())).collect(),
-                );
+/// The API, for one zone.
+struct InZone<'a>(&'a Route53, &'a Zone);
+
+impl InZone<'_> {
+    /// Fills `listings` from the whole zone, or from the records of `only` one name. Returns false
+    /// after `pages_max` pages.
+    async fn fill(
+        &self,
+        listings: &mut [Listing],
+        only: Option<&str>,
+        pages_max: usize,
+    ) -> Result<bool, Error> {
+        let path = format!("/hostedzone/{}/rrset?maxitems={}", self.1.id, only.map_or(300, |_| 20));
+        let mut start =
+            only.map(|it| format!("&name={}.", percent::component(it))).unwrap_or_default();
+        for _ in 0..pages_max {
+            let xml = self.0.call(&format!("{path}{start}"), "").await?;
+            for set in &xml.resource_record_sets.items {
+                for listing in listings_of(listings, &canonical(&set.name)) {
+                    add_set(listing, set)?;
+                }
             }
-            Ok(Zone { name_servers: known[&zone.id].clone(), ..zone })
-        })
+            // The list begins at a name, and goes on with others.
+            let is_past = only.is_some_and(|it| canonical(&xml.next_record_name) != it);
+            if !xml.is_truncated.ok_or(MISSING)? || is_past {
+                return Ok(true);
+            }
+            let [name, kind] =
+                [&xml.next_record_name, &xml.next_record_type].map(percent::component);
+            start = format!("&name={name}&type={kind}");
+            if let Some(identifier) = &xml.next_record_identifier {
+                start += &format!("&identifier={}", percent::component(identifier));
+            }
+        }
+        Ok(false)
+    }
+}
+
+impl Lists for InZone<'_> {
+    fn list_all<'a>(&'a self, listings: &'a mut [Listing], pages_max: usize) -> Call<'a, bool> {
+        Box::pin(self.fill(listings, None, pages_max))
     }
 
-    fn read(&self, mut listing: Listing) -> Call<'_, Listing> {
+    fn list_one(&self, mut listing: Listing) -> Call<'_, Listing> {
         Box::pin(async move {
-            // The list begins at the name, and goes on with others.
-            let name = percent::component(format!("{}.", listing.name));
-            let first = format!("/hostedzone/{}/rrset?maxitems=20&name={name}", listing.zone.id);
-            let mut path = first.clone();
-            for _ in 0..PAGES_MAX {
-                let xml = self.call(&path, "").await?;
-                for set in &xml.resource_record_sets.items {
-                    if canonical(&set.name) == listing.name {
-                        add_set(&mut listing, set)?;
-                    }
-                }
-                if !xml.is_truncated.ok_or(MISSING)?
-                    || canonical(&xml.next_record_name) != listing.name
-                {
-                    return Ok(listing);
-                }
-                path = format!("{first}&type={}", percent::component(&xml.next_record_type));
-                if let Some(identifier) = &xml.next_record_identifier {
-                    path += &format!("&identifier={}", percent::component(identifier));
-                }
-            }
-            Err(Error::TooMany("pages of records", PAGES_MAX))
+            let name = listing.set.name.clone();
+            let is_whole =
+                self.fill(std::slice::from_mut(&mut listing), Some(&name), PAGES_MAX).await?;
+            is_whole.then_some(listing).ok_or(Error::TooMany("pages of records", PAGES_MAX))
         })
     }
+}
 
-    fn replace<'a>(&'a self, from: &'a Listing, to: &'a [DnsRecord]) -> Call<'a, Option<String>> {
+impl Batches for InZone<'_> {
+    fn size(&self, Replacement { from, to, .. }: &Replacement) -> (usize, usize) {
+        let records = from.found.iter().map(|(it, _)| it).chain(to);
+        (records.map(|it| it.value.len().max(RECORD_CHARS)).sum(), RECORDS_MAX * RECORD_CHARS)
+    }
+
+    fn send<'a>(&'a self, batch: &'a [&'a Replacement]) -> Call<'a, Option<String>> {
         Box::pin(async move {
-            let new = Vec::from_iter(to.iter().map(|it| (it.clone(), it.value.clone())));
-            let mut changes = String::new();
-            for (action, records) in [("DELETE", &from.records), ("CREATE", &new)] {
-                for kind in from.types {
-                    let set = Vec::from_iter(records.iter().filter(|(it, _)| it.kind == *kind));
-                    let Some(content) = write_set(&set) else { continue };
-                    changes += &format!(
-                        "<Change><Action>{action}</Action><ResourceRecordSet><Name>{}.</Name>\
-                         <Type>{}</Type>{content}</ResourceRecordSet></Change>",
-                        escape(&from.name),
-                        kind.as_str()
-                    );
-                }
-            }
+            let changes = String::from_iter(batch.iter().map(|it| write_changes(it)));
             let body = format!(
                 "<?xml version=\"1.0\" encoding=\"UTF-8\"?><ChangeResourceRecordSetsRequest \
                  xmlns=\"https://route53.amazonaws.com/doc/{VERSION}/\"><ChangeBatch>\
                  <Changes>{changes}</Changes></ChangeBatch></ChangeResourceRecordSetsRequest>"
             );
-            let xml = self.call(&format!("/hostedzone/{}/rrset/", from.zone.id), &body).await?;
+            let xml = self.0.call(&format!("/hostedzone/{}/rrset/", self.1.id), &body).await?;
             Ok(Some(id_of(&xml.change_info.ok_or(MISSING)?.id)))
         })
+    }
+}
+
+impl Backend for Route53 {
+    fn zones<'a>(&'a self, names: &'a [&'a str]) -> Results<'a, Arc<Zone>> {
+        Box::pin(async move {
+            let mut zones = Vec::new();
+            for name in names {
+                zones.push(self.zone(name).await);
+            }
+            zones
+        })
+    }
+
+    fn read<'a>(&'a self, zone: &'a Zone, listings: Vec<Listing>) -> Results<'a, Listing> {
+        Box::pin(async move {
+            let listings = api::read(&InZone(self, zone), listings).await.into_iter();
+            let without_policy =
+                |listing: Listing| match listing.other_types.contains(ROUTING_POLICY) {
+                    true => Err(Error::RoutingPolicy(listing.set.name)),
+                    false => Ok(listing),
+                };
+            listings.map(|it| without_policy(it?)).collect()
+        })
+    }
+
+    fn replace<'a>(
+        &'a self,
+        zone: &'a Zone,
+        all: Vec<&'a Replacement>,
+    ) -> Results<'a, Option<String>> {
+        Box::pin(async move { send_all(&InZone(self, zone), &all).await })
     }
 
     fn has_propagated<'a>(&'a self, change: &'a str) -> Call<'a, bool> {
@@ -205,7 +259,7 @@ impl Provider for Route53 {
 /// Adds the records of a set, each with its value as Route 53 spells it.
 fn add_set(listing: &mut Listing, set: &RecordSet) -> Result<(), Error> {
     let kind = &set.r#type;
-    let before = listing.records.len();
+    let before = listing.found.len();
     if let Some(alias) = &set.alias_target {
         let target = canonical(&alias.dns_name);
         let value = format!("{target} {} {}", alias.hosted_zone_id, alias.evaluate_target_health);
@@ -217,10 +271,28 @@ fn add_set(listing: &mut Listing, set: &RecordSet) -> Result<(), Error> {
         listing.add(kind, value, set.ttl.ok_or(MISSING)?, value);
     }
     let has_policy = set.set_identifier.is_some() || set.traffic_policy_instance_id.is_some();
-    match has_policy && listing.records.len() > before {
-        true => Err(Error::RoutingPolicy(listing.name.clone())),
-        false => Ok(()),
+    if has_policy && listing.found.len() > before {
+        listing.other_types.insert(ROUTING_POLICY.to_owned());
     }
+    Ok(())
+}
+
+fn write_changes(Replacement { from, to, .. }: &Replacement) -> String {
+    let new = Vec::from_iter(to.iter().map(|it| (it.clone(), it.value.clone())));
+    let mut changes = String::new();
+    for (action, records) in [("DELETE", &from.found), ("CREATE", &new)] {
+        for kind in from.set.purpose.types() {
+            let set = Vec::from_iter(records.iter().filter(|(it, _)| it.kind == *kind));
+            let Some(content) = write_set(&set) else { continue };
+            changes += &format!(
+                "<Change><Action>{action}</Action><ResourceRecordSet><Name>{}.</Name>\
+                 <Type>{}</Type>{content}</ResourceRecordSet></Change>",
+                escape(&from.set.name),
+                kind.as_str()
+            );
+        }
+    }
+    changes
 }
 
 /// The XML of a set after its name and type, unless it is empty.

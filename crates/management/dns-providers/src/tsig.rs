@@ -4,13 +4,13 @@
 
 use aws_lc_rs::hmac;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use dns_records::Error;
 use hickory_proto::op::{Header, Message};
 use hickory_proto::rr::rdata::TSIG;
 use hickory_proto::rr::rdata::tsig::{TsigAlgorithm, TsigError, make_tsig_record};
 use hickory_proto::rr::{Name, RData, Record};
 use hickory_proto::serialize::binary::{BinDecodable, BinDecoder, BinEncodable, BinEncoder};
 
-use crate::Error;
 use crate::name_servers::{decode, encode, wire_name};
 
 /// How far the clocks may differ, in seconds (RFC 8945 §10).

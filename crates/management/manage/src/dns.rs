@@ -1,23 +1,25 @@
 //! The records at DNS providers. The leader writes them; operators see them, agree that others'
 //! records are replaced, and have those put back.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use control::dns::{self, ManagedName};
 use control::{Change, Command, State};
 use follow::join_all;
-use model::dns::{DnsReport, DomainReport};
+use model::dns::{DelegationReport, DnsReport, DomainReport};
 use model::limits::routing::{DNS_DOMAINS_MAX, DNS_RECORDS_MAX};
 use model::origin::SecretValue;
 use model::resource::Document;
 use model::{Host, NodeName, sort};
 use wire::dns::{GetDnsReport, KeepDnsCredentials, RestoreRecords};
+use wire::report::{GetReport, Json, Section};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
 use crate::ports::{leader, voters};
 use crate::session::Session;
-use crate::view::{DnsRefresh, DnsRestore, DomainRecords, Trouble, WaitQuery};
+use crate::view::{DnsRefresh, DnsRestore, DnsStatus, DomainRecords, Trouble, WaitQuery};
 
 /// How often and with which pause the voters or the leader are tried.
 const ATTEMPTS: usize = 20;
@@ -26,24 +28,38 @@ const PAUSE: Duration = Duration::from_millis(250);
 const VALUE_BYTES_MAX: usize = 400;
 
 impl Session {
-    /// What the leader knows about the caller's domains.
-    pub async fn dns_report(&self) -> Result<DnsReport, Error> {
-        self.ask_for_dns_report(Vec::new()).await
+    /// What the leader knows about the caller's domains. With `check`, it first reads one of each
+    /// provider, which shows whether the credential works.
+    pub async fn dns_status(&self, check: bool) -> Result<DnsStatus, Error> {
+        let state = self.state();
+        let own =
+            state.dns_domains().filter(|(_, site)| check && self.token.covers(site.name.as_str()));
+        let one_each = BTreeMap::from_iter(own.map(|(host, site)| (&site.dns, host.clone())));
+        self.ask_for_dns_status(one_each.into_values().collect()).await
     }
 
     /// Logs the agreements in `request`, and reports once the leader has read its domains.
-    pub async fn refresh_dns(&self, request: DnsRefresh) -> Result<DnsReport, Error> {
-        let DnsRefresh { mut domains, replace } = request;
-        if domains.len().max(replace.len()) > DNS_DOMAINS_MAX {
+    pub async fn refresh_dns(&self, request: DnsRefresh) -> Result<DnsStatus, Error> {
+        let DnsRefresh { mut domains, replace, alias } = request;
+        let state = self.log.state();
+        let delegated = Vec::from_iter(state.delegation().iter().flat_map(|it| it.hosts()));
+        if domains.len().max(replace.len()).max(alias.len()) > DNS_DOMAINS_MAX + delegated.len() {
             return Err(Error::Invalid(format!("domains: expected at most {DNS_DOMAINS_MAX}")));
         }
-        domains.extend(replace.iter().map(|it| it.domain.clone()));
+        domains.extend(replace.iter().map(|it| it.domain.clone()).chain(delegated));
         let changes = replace.into_iter().map(|it| self.agreement(it));
         let changes = changes.collect::<Result<Vec<_>, _>>()?;
-        for logged in join_all(changes.into_iter().map(|it| self.change_dns(it))).await {
+        if !alias.is_empty() {
+            // Nodes of the last release stop at this command.
+            if state.delegation().is_none() {
+                return Err(Error::Invalid("alias: no [[dns_provider]] has `delegate`".to_owned()));
+            }
+            self.log_dns(Command::DnsUpdate(dns::Update::Agree(alias))).await?;
+        }
+        for logged in join_all(changes.into_iter().map(|it| self.log_dns(Command::Dns(it)))).await {
             logged?;
         }
-        self.ask_for_dns_report(sort::distinct(domains)).await
+        self.ask_for_dns_status(sort::distinct(domains)).await
     }
 
     /// Puts the records of a domain back, and returns them.
@@ -64,7 +80,8 @@ impl Session {
         let restored = self.nodes.ask(&leader, &RestoreRecords(domain.clone())).await;
         let known = restored.map_err(|it| it.to_string()).flatten().map_err(|it| refuse(&it))?;
         let host = domain.clone();
-        self.change_dns(dns::Change { host, known, name: None, is_by_operator: true }).await?;
+        self.log_dns(Command::Dns(dns::Change { host, known, name: None, is_by_operator: true }))
+            .await?;
         Ok(DomainRecords { domain, records })
     }
 
@@ -80,9 +97,21 @@ impl Session {
             .filter(|it| it.is_problem);
         let trouble = |DomainReport { domain, site, reason, .. }| {
             let what = format!("the DNS records of {domain} do not follow the edges");
-            Trouble { detail: reason, ..Trouble::new(format!("dns/{domain}"), what).of_site(&site) }
+            let trouble = Trouble { detail: reason, ..Trouble::new(format!("dns/{domain}"), what) };
+            if site.is_empty() { trouble } else { trouble.of_site(&site) }
         };
-        domains.map(trouble).collect()
+        let state = self.log.state();
+        let orphan = state
+            .delegation()
+            .filter(|zone| state.dns_providers().all(|it| it.name != zone.provider));
+        let orphan = orphan.map(|it| {
+            let what = format!(
+                "the delegation of {} cannot end: apply the [[dns_provider]] {} again, without `delegate`",
+                it.zone.name, it.provider
+            );
+            Trouble::new(format!("dns/{}", it.zone.name), what)
+        });
+        domains.map(trouble).chain(orphan).collect()
     }
 
     /// Gives the voters the credentials of providers that are in the log. Those that miss them get
@@ -116,8 +145,9 @@ impl Session {
     ) -> Result<dns::Change, Error> {
         let state = self.log.state();
         let invalid = |why: &str| Error::Invalid(format!("replace: {domain} {why}"));
-        let provider =
-            state.dns_provider_of(&domain).ok_or_else(|| invalid("has no DNS provider"))?;
+        let delegation = state.delegation().filter(|it| it.hosts().any(|it| it == domain));
+        let provider = state.dns_provider_of(&domain).or(delegation.map(|it| &it.provider));
+        let provider = provider.ok_or_else(|| invalid("has no DNS provider"))?;
         if records.len() > DNS_RECORDS_MAX
             || records.iter().any(|it| it.value.len() > VALUE_BYTES_MAX)
         {
@@ -135,20 +165,32 @@ impl Session {
         })
     }
 
-    async fn change_dns(&self, change: dns::Change) -> Result<(), Error> {
-        self.submit(Command::Dns(change), &WriteOptions::of(WaitQuery::default())?).await.map(drop)
+    async fn log_dns(&self, command: Command) -> Result<(), Error> {
+        self.submit(command, &WriteOptions::of(WaitQuery::default())?).await.map(drop)
     }
 
-    async fn ask_for_dns_report(&self, read: Vec<Host>) -> Result<DnsReport, Error> {
+    async fn ask_for_dns_status(&self, read: Vec<Host>) -> Result<DnsStatus, Error> {
         let query = GetDnsReport { read, after: self.log.state().applied() };
         let deadline = self.host.now().plus(PAUSE * ATTEMPTS as u32);
         while self.host.now() < deadline {
-            if let Some(report) = self.ask_leader(&query).await {
-                return Ok(report);
+            if let Some(records) = self.ask_leader(&query).await
+                && let Some(delegation) = self.ask_for_delegation().await
+            {
+                return Ok(DnsStatus { records, delegation });
             }
             self.host.sleep(PAUSE).await;
         }
         Err(no_leader())
+    }
+
+    /// The outer `None` if the leader does not answer.
+    async fn ask_for_delegation(&self) -> Option<Option<DelegationReport>> {
+        if self.is_scoped() || self.log.state().delegation().is_none() {
+            return Some(None);
+        }
+        let query = GetReport::of(&[Section::Delegation]);
+        let Json(report) = self.nodes.ask(&leader(&self.members.peers())?, &query).await.ok()?;
+        Some(report.delegation)
     }
 
     /// Only a mesh with a provider is asked.

@@ -232,6 +232,8 @@ pub enum Command {
     AppliedByAll(LogPosition),
     /// What the mesh knows about the records of a domain changes.
     Dns(dns::Change),
+    /// The same for the delegation, and for the details of replaced records.
+    DnsUpdate(dns::Update),
 }
 
 impl Command {

@@ -4,12 +4,22 @@
 //! writes, and its successor recognizes a write that was interrupted. The log, and no marker in the
 //! zone, says who owns a name: a marker would hide that name from a wildcard record.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use model::dns::DnsRecord;
-use model::{DefinitionName, Host, LogPosition};
+use model::dns_provider::DnsProvider;
+use model::{DefinitionName, Host, LogPosition, Zone};
 use serde::{Deserialize, Serialize};
 
 /// Writes with an unknown outcome that are remembered.
 const PENDING_MAX: usize = 4;
+/// The names in the `NS` set of a delegated zone. With fewer machines, some have several names.
+pub const NAME_SERVERS: usize = 4;
+/// The TTL of answers in a delegated zone, unless the provider has a shorter one.
+const ZONE_TTL_SECONDS: u32 = 20;
+
+/// What a provider stores with records besides their content, such as comments, by their values.
+pub type RecordDetails = BTreeMap<String, String>;
 
 /// What the log knows about the records of one domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +56,64 @@ pub struct Change {
     pub is_by_operator: bool,
 }
 
+/// A zone that a provider delegates to the mesh. It outlasts the provider's key `delegate` until no
+/// CNAME leads into it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Delegation {
+    /// The zone.
+    pub zone: Zone,
+    /// The provider of its parent.
+    pub provider: DefinitionName,
+    /// The domains that an operator has agreed to make CNAMEs.
+    pub agreed: BTreeSet<Host>,
+}
+
+/// The other changes of what the log knows about records.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Update {
+    /// An operator agrees that these domains become CNAMEs into the delegated zone.
+    Agree(Vec<Host>),
+    /// The leader has deleted the delegation of this zone at its provider.
+    EndDelegation(Host),
+    /// The leader is about to replace the records of a domain that have these details.
+    KeepDetails(Host, RecordDetails),
+}
+
+impl Delegation {
+    /// The one that `provider` asks for, if any.
+    pub fn of(provider: &DnsProvider) -> Option<Delegation> {
+        let ttl_seconds = provider.ttl().min(ZONE_TTL_SECONDS);
+        let zone = Zone { name: provider.delegate.clone()?, ttl_seconds };
+        Some(Delegation { zone, provider: provider.name.clone(), agreed: BTreeSet::new() })
+    }
+
+    /// The names of its servers. They are beside the zone, so they need no glue.
+    pub fn name_servers(&self) -> impl Iterator<Item = Host> {
+        (1..=NAME_SERVERS).flat_map(|it| Host::parse(&format!("ns{it}-{}", self.zone.name)))
+    }
+
+    /// All names that it has at the provider, the zone's first.
+    pub fn hosts(&self) -> impl Iterator<Item = Host> {
+        std::iter::once(self.zone.name.clone()).chain(self.name_servers())
+    }
+
+    /// Whether the value of a record is a name in the zone.
+    pub fn contains(&self, value: &str) -> bool {
+        value.strip_suffix(self.zone.name.as_str()).is_some_and(|it| it.ends_with('.'))
+    }
+}
+
 impl ManagedName {
+    /// The values that the provider may have now.
+    pub fn values(&self) -> impl Iterator<Item = &str> {
+        self.pending.iter().chain([&self.own]).flat_map(|it| DnsRecord::values(it))
+    }
+
+    /// The same with those that resolvers may still have.
+    pub fn cached_values(&self) -> impl Iterator<Item = &str> {
+        self.values().chain(self.cached_until.iter().map(|(value, _)| value.as_str()))
+    }
+
     /// A domain for which the mesh owns no records.
     pub fn new(provider: DefinitionName) -> ManagedName {
         ManagedName {

@@ -51,7 +51,7 @@ use crate::changes::Changes;
 use crate::command::{
     Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record, Refusal,
 };
-use crate::dns::ManagedName;
+use crate::dns::{Delegation, ManagedName, RecordDetails};
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::invalidation_batches::InvalidationBatches;
@@ -128,6 +128,9 @@ pub struct State {
     /// The nodes to which no new viewers are sent, and since when.
     draining: OrdMap<NodeName, LogPosition>,
     dns_names: OrdMap<Host, ManagedName>,
+    /// Of the records that `dns_names` has as replaced.
+    dns_details: OrdMap<Host, RecordDetails>,
+    delegation: Option<Arc<Delegation>>,
 }
 
 /// Checks whether a mesh without other distributions would accept `given` together.
@@ -377,6 +380,7 @@ impl State {
             Command::Undrain(node) => self.undrain(node),
             Command::ServeZone(zone) => self.serve_zone(zone),
             Command::Dns(change) => self.change_dns(position, change),
+            Command::DnsUpdate(update) => self.update_dns(update),
             Command::Rollout(step) => self.change_rollout(position, step, actor),
             Command::Functions(change) => self.change_functions(position, change),
             Command::Owners(assignments) => {

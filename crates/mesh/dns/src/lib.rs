@@ -12,9 +12,11 @@ mod desk;
 mod udp;
 mod tcp;
 mod server;
+mod probe;
 
 pub use answer::Transport;
 pub use desk::Counts;
+pub use probe::{PORT, probe, socket_toward};
 pub use server::{DnsError, Server};
 pub use sites::{Sites, Told, Wanted};
 pub use zone::{BadZone, Zone};

@@ -179,6 +179,8 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         Command::Renew { node: other, .. } => return refuse(other),
         Command::AppliedByAll(_) => return refuse(&"other nodes"),
         Command::Dns(change) if !change.is_by_operator => return refuse(&"other nodes"),
+        Command::DnsUpdate(control::dns::Update::Agree(_)) => None,
+        Command::DnsUpdate(_) => return refuse(&"other nodes"),
         Command::Join { member, .. } => lives(node, &member.name).then_some(&member.name),
         Command::Leave { name: other, .. } | Command::Revoke { name: other, .. } => Some(other),
         Command::Start { node: other, .. } | Command::Stop { node: other, .. } => Some(other),

@@ -42,8 +42,9 @@ pub(crate) async fn check(
 
 /// Whether `state` has a key that the last release cannot read, so that no node can go back to it.
 pub fn has_new_key(state: &State) -> bool {
-    let kinds = [Kind::Distribution, Kind::CachePolicy].into_iter();
-    kinds.flat_map(|kind| state.documents(kind)).any(|it| protocol::new_key(it).is_some())
+    let kinds = [Kind::Distribution, Kind::CachePolicy, Kind::Countries, Kind::DnsProvider];
+    let mut documents = kinds.into_iter().flat_map(|kind| state.documents(kind));
+    state.has_dns_updates() || documents.any(|it| protocol::new_key(it).is_some())
 }
 
 /// The `purge` that goes with a change of settings, so that all `members` apply it. A hard one

@@ -37,9 +37,16 @@ pub struct Probed {
     pub reached: Vec<Option<[bool; 2]>>,
     /// A hash of the domains that the node knows to have a provider.
     pub domains_hash: u64,
-    /// Those for which it has no certificate.
+    /// Those for which it has no certificate, and the same for the sites in the mesh's own zone.
+    /// Sorted.
     pub without_certificate: Vec<Host>,
 }
+
+/// Has a node ask these edges for the delegated zone, over UDP and TCP. Needs protocol 8, as
+/// `delegate` does. The response says for each whether it answers.
+#[derive(Serialize, Deserialize)]
+pub struct ProbeNameServers(pub Vec<(NodeName, IpAddr)>);
+query!("dns.probe_name_servers", ProbeNameServers => Vec<Option<bool>>, LIMITS);
 
 /// Asks the leader about all domains. The response is `None` if the node does not lead.
 #[derive(Serialize, Deserialize)]

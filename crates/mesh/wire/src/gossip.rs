@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use model::limits::origins::ORIGINS_FAILING_MAX;
-use model::limits::routing::{EDGE_ADDRESSES_MAX, UNREACHED_MAX};
+use model::limits::routing::EDGE_ADDRESSES_MAX;
 use model::limits::secrets::CERTIFICATES_LACKING_MAX;
 use model::limits::tunnels::TUNNELS_HELD_MAX;
 use model::{CertificateName, LogPosition, Need, NodeName, PriceClass, Tier};
@@ -208,8 +208,6 @@ pub struct Facts {
     pub front: Option<Front>,
     /// What they demand of it.
     pub strain: Strain,
-    /// Marks of the edges that it does not reach as viewers would.
-    pub unreached: Vec<u32>,
     /// Where it answers DNS queries, if it does.
     pub name_server: Vec<IpAddr>,
     /// Why it does not write its log, if it does not.
@@ -257,7 +255,6 @@ impl Facts {
             ("failing", write_failing(&self.failing)),
             ("front", self.front.as_ref().map(Front::written).unwrap_or_default()),
             ("strain", format!("{} {}", self.strain.load, self.strain.failing)),
-            ("unreached", write_marks(&self.unreached)),
             ("dns", write_addresses(&self.name_server)),
             ("log", self.log_fault.map_or("", LogFault::as_str).to_owned()),
             ("tunnels", write_tunnels(&self.tunnels)),
@@ -292,7 +289,6 @@ impl Facts {
                 "failing" => facts.failing = read_failing(value),
                 "front" => facts.front = Front::read(value),
                 "strain" => facts.strain = read_strain(value),
-                "unreached" => facts.unreached = read_marks(value),
                 "dns" => facts.name_server = read_addresses(value),
                 "log" => facts.log_fault = (!value.is_empty()).then(|| LogFault::named(value)),
                 "tunnels" => facts.tunnels = read_tunnels(value),
@@ -317,16 +313,6 @@ fn read_failing(value: &str) -> Vec<(u32, u8)> {
         Some((u32::from_str_radix(mark, 16).ok()?, u8::from_str_radix(fault, 16).ok()?))
     };
     value.split(' ').filter_map(one).take(ORIGINS_FAILING_MAX).collect()
-}
-
-fn write_marks(marks: &[u32]) -> String {
-    let marks = marks.iter().take(UNREACHED_MAX).map(|mark| format!("{mark:08x}"));
-    marks.collect::<Vec<_>>().join(" ")
-}
-
-fn read_marks(value: &str) -> Vec<u32> {
-    let marks = value.split(' ').filter_map(|word| u32::from_str_radix(word, 16).ok());
-    marks.take(UNREACHED_MAX).collect()
 }
 
 fn write_tunnels(marks: &[u32]) -> String {
@@ -393,7 +379,6 @@ mod tests {
                 place: Some([501, -87]),
             }),
             strain: Strain { load: 64, failing: 5 },
-            unreached: vec![1, u32::MAX],
             name_server: vec![[192, 0, 2, 53].into()],
             log_fault: Some(LogFault::Full),
             slow_peers: [Slowness::Latency(90), Slowness::Throughput(800)]

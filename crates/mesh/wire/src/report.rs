@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use model::dns::DelegationReport;
 use model::limits::FRAME_BYTES_MAX;
 use model::traffic::{Rank, Refusals, RuleCounts};
 use model::{DistributionName, Host, NodeName};
@@ -57,6 +58,8 @@ pub enum Section {
     Health(Vec<DistributionName>),
     /// `last_problems`.
     LastProblems,
+    /// `delegation`.
+    Delegation,
 }
 
 /// What one node knows of itself. Sections that were not wanted are empty.
@@ -97,6 +100,8 @@ pub struct NodeReport {
     pub health: NodeHealth,
     /// The problems that it has last found, for the metrics of others.
     pub last_problems: ProblemIds,
+    /// The zone that is delegated to the mesh, if the node leads.
+    pub delegation: Option<DelegationReport>,
 }
 
 /// What one node contributes to a diagnosis.

@@ -10,7 +10,6 @@ mod listeners;
 mod services;
 mod queries;
 mod routing;
-mod dns_records;
 mod serving;
 mod cluster;
 mod mesh;

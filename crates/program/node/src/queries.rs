@@ -38,7 +38,6 @@ use crate::config::expiring_files::ExpiringFiles;
 use crate::data::credentials::{AccessKey, Credentials};
 use crate::data::incidents_file::IncidentsFile;
 use crate::data::mesh_files::MeshFiles;
-use crate::dns_records::DnsRecords;
 use crate::mesh::peer_drain::PeerDrain;
 use crate::routing::Routing;
 use crate::serving::history::HistoryService;
@@ -69,7 +68,6 @@ pub(crate) struct Sources {
     pub(crate) certificates: Arc<OnceLock<Arc<gateway::Certificates>>>,
     pub(crate) papers: Arc<OwnCertificate>,
     pub(crate) access_keys: Arc<Credentials<AccessKey>>,
-    pub(crate) dns_records: Arc<DnsRecords>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
     pub(crate) relay: Arc<Relay>,
     pub(crate) origins: ::origins::Outbound,
@@ -109,7 +107,11 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
         Ok(serve::receive_limits(&node.world, message))
     });
     handlers.add(&node, |node, GetDistances { since, paths }| async move {
-        Ok(node.routing.measurements.distances(since, paths))
+        let state = node.follow.replica.state();
+        let edges = state.roster().filter(|it| it.tiers.contains(model::Tier::Edge));
+        let rtt_ms = |name| Some(node.world.peers.rtt(name)?.as_secs_f32() * 1_000.0);
+        let edges = edges.filter_map(|it| Some((it.name.clone(), rtt_ms(&it.name)?)));
+        Ok(node.routing.measurements.distances(since, paths, edges.collect()))
     });
     handlers.add(&node, |node, GetRoute { viewer, distribution }| async move {
         Ok(node.routing.guide.explain(viewer, &distribution))

@@ -3,7 +3,8 @@
 //! The decisions are in `placement::routing`.
 
 pub(crate) mod measurements;
-pub(crate) mod watch;
+pub(crate) mod probes;
+pub(crate) mod records;
 pub(crate) mod addresses;
 pub(crate) mod guide;
 pub(crate) mod names;
@@ -12,8 +13,10 @@ pub(crate) mod paths;
 
 use std::sync::Arc;
 
+use dns_records::DnsRecords;
 use guide::Guide;
 use measurements::Measurements;
+use records::RecordsPort;
 
 /// Knows the way to edges, as this node sees it.
 #[derive(Clone)]
@@ -22,6 +25,10 @@ pub(crate) struct Routing {
     pub(crate) measurements: Arc<Measurements>,
     /// Where it would send viewers.
     pub(crate) guide: Arc<Guide>,
+    /// Judges edges, and keeps the records at DNS providers while this node leads.
+    pub(crate) records: Arc<DnsRecords>,
+    /// What that knows of this node.
+    pub(crate) port: Arc<RecordsPort>,
     /// What became of DNS queries.
     pub(crate) queries: Arc<dns::Counts>,
 }

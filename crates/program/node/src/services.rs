@@ -10,6 +10,7 @@ use std::time::UNIX_EPOCH;
 use adapters::{CachePort, Ledger};
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
+use dns_records::DnsRecords;
 use edge::Edge;
 use flow::Bounds;
 use follow::nodes::Nodes;
@@ -39,7 +40,6 @@ use crate::config::expiring_files::ExpiringFiles;
 use crate::config::{Config, OriginSettings};
 use crate::data::credentials::{AccessKey, Credentials};
 use crate::data::incidents_file::IncidentsFile;
-use crate::dns_records::DnsRecords;
 use crate::mesh::commands::Commands;
 use crate::mesh::dispatcher::Parts;
 use crate::mesh::exchange::Exchange;
@@ -50,6 +50,7 @@ use crate::queries::{self, Sources};
 use crate::routing::Routing;
 use crate::routing::guide::{Guide, Learned};
 use crate::routing::measurements::Measurements;
+use crate::routing::records::RecordsPort;
 use crate::serving::authenticator::Authenticator;
 use crate::serving::cache;
 use crate::serving::canary::{Canary, Samples};
@@ -108,8 +109,6 @@ pub(crate) struct Services {
     pub(crate) access_keys: Arc<Credentials<AccessKey>>,
     /// Answers such requests for other nodes. It is set once it is built on these services.
     pub(crate) manager: Arc<OnceLock<manage::Manager>>,
-    /// Keeps the records at DNS providers while this node leads.
-    pub(crate) dns_records: Arc<DnsRecords>,
     /// Seals and opens the secrets in the log.
     pub(crate) vault: Arc<Vault>,
     /// The certificates that it shows to viewers, if it has a port for HTTPS.
@@ -139,7 +138,7 @@ impl Services {
         [
             self.certifier.clone(),
             self.access_keys.clone(),
-            Arc::new(self.dns_records.credentials.clone()),
+            Arc::new(self.routing.port.credentials.clone()),
         ]
     }
 
@@ -204,13 +203,11 @@ impl Services {
         };
         let edge =
             Edge::new(world.clone(), edge_ports, files::websockets(config.limits.connections));
-        let routing = routing(config, foundation, &follow, (&gossip, &neighbours), countries);
+        let routing =
+            routing(config, foundation, &follow, (&gossip, &neighbours), countries, &outbound)?;
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
-        let dns_records =
-            dns_records(config, foundation, &follow, (&gossip, &neighbours), &outbound)?;
         let services = Services {
-            access_keys: Arc::new(dns_records.credentials.open_beside()?),
-            dns_records: Arc::new(dns_records),
+            access_keys: Arc::new(routing.port.credentials.open_beside()?),
             manager: Arc::default(),
             peer_drain: Arc::default(),
             clock_skew: Arc::default(),
@@ -275,7 +272,6 @@ impl Services {
             certificates: self.certificates.clone(),
             papers: foundation.papers.clone(),
             access_keys: self.access_keys.clone(),
-            dns_records: self.dns_records.clone(),
             manager: self.manager.clone(),
             relay: self.relay.clone(),
             origins: origins.clone(),
@@ -349,40 +345,30 @@ fn routing(
     follow: &Arc<Follow>,
     (gossip, neighbours): (&Arc<Gossip>, &Arc<Neighbours>),
     atlas: Arc<Atlas>,
-) -> Routing {
-    let (me, settings) = (foundation.me.clone(), config.routing.clone());
-    let measurements = Arc::new(Measurements::of(config, &foundation.me_for_viewers()));
-    let learned = Learned::nothing(&me, &settings);
-    let guide = Guide {
-        me,
-        follow: follow.clone(),
-        gossip: gossip.clone(),
-        neighbours: neighbours.clone(),
-        atlas,
-        learned,
-        last: Last::default(),
-    };
-    Routing { measurements, guide: Arc::new(guide), queries: Arc::default() }
-}
-
-fn dns_records(
-    config: &Config,
-    foundation: &Foundation,
-    follow: &Arc<Follow>,
-    (gossip, neighbours): (&Arc<Gossip>, &Arc<Neighbours>),
     outbound: &Outbound,
-) -> anyhow::Result<DnsRecords> {
-    let (group, nodes) = (foundation.raft.group.clone(), nodes(foundation, neighbours));
-    Ok(DnsRecords {
+) -> anyhow::Result<Routing> {
+    let group = foundation.raft.group.clone();
+    let nodes = nodes(foundation, neighbours);
+    let port = Arc::new(RecordsPort {
         credentials: Credentials::open(&config.data_dir, follow.clone(), group, nodes.clone())?,
         follow: follow.clone(),
-        nodes,
         gossip: gossip.clone(),
-        neighbours: neighbours.clone(),
         origins: Arc::new(outbound.clone()),
         program: config.dns_program.clone(),
-        leader: Mutex::default(),
-    })
+        has_own_zone: config.dns.is_some(),
+    });
+    let ports = dns_records::Ports { host: Arc::new(Machine), mesh: port.clone(), nodes };
+    let records = Arc::new(DnsRecords::new(ports));
+    let measurements = Arc::new(Measurements::of(config, &foundation.me_for_viewers(), &atlas));
+    let guide = Arc::new(Guide {
+        me: foundation.me.clone(),
+        mesh: port.clone(),
+        probes: records.probes.clone(),
+        atlas,
+        learned: Learned::nothing(&foundation.me, &config.routing),
+        last: Last::default(),
+    });
+    Ok(Routing { measurements, guide, records, port, queries: Arc::default() })
 }
 
 /// The way to the origins. Through it, viewers must not reach the port for operators;

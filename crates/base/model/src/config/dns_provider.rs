@@ -10,12 +10,14 @@ use crate::limits::routing::NAME_SERVERS_MAX;
 use crate::misfit::Misfit;
 use crate::origin::{Origin, SecretValue};
 use crate::redact::{NOT_SHOWN, REFERENCE_START};
-use crate::url::{Authority, split};
+use crate::url::{Authority, Host, split};
 
 const TTL_SECONDS: u32 = 60;
 const TTL_SECONDS_MAX: u64 = 86_400;
 /// With an Enterprise plan; the others refuse less than 60.
 const CLOUDFLARE_TTL_SECONDS_MIN: u32 = 30;
+const DELEGATED_NAME_BYTES_MAX: usize = 253 - 64;
+const DELEGATED_LABEL_BYTES_MAX: usize = 63 - "ns1-".len();
 /// The names of RFC 8945 §6 that are supported.
 const TSIG_ALGORITHMS: [&str; 5] =
     ["hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"];
@@ -58,6 +60,10 @@ pub struct DnsProvider {
     /// Whether private and loopback addresses are written too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub private_addresses: bool,
+    /// A subdomain that is not in use, such as `cdn.shop.example`. The mesh runs name servers for it,
+    /// and domains become CNAMEs into it, so that viewers reach the nearest edge.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delegate: Option<Host>,
 }
 
 /// How the records of a DNS provider are changed.
@@ -162,6 +168,9 @@ impl DnsProvider {
         }
         self.check_credential()?;
         self.check_servers()?;
+        if self.delegate.as_ref().is_some_and(|it| !is_subdomain(it.as_str())) {
+            return misfit("delegate", "expected a subdomain such as cdn.shop.example");
+        }
         let is_id = |id: &String| id.len() <= 64 && is_made_of(id, b"-");
         if !zone_id.iter().all(is_id) {
             return misfit("zone_id", "expected only letters and digits");
@@ -181,7 +190,16 @@ impl DnsProvider {
             (ProviderKind::Cloudflare, _) if !is_made_of(secret, b"-_.") => {
                 misfit("token", "expected only the API token, without quotes or a name before it")
             }
-            (ProviderKind::Route53, parts @ ([_, _] | [_, _, _])) if !parts.contains(&"") => Ok(()),
+            (ProviderKind::Route53, [id, rest @ ..])
+                if id.starts_with("ASIA") || rest.len() == 2 =>
+            {
+                misfit(
+                    "key",
+                    "is temporary, so failover would end with it within hours: use the access key \
+                     of an IAM user",
+                )
+            }
+            (ProviderKind::Route53, parts @ [_, _]) if !parts.contains(&"") => Ok(()),
             (ProviderKind::Route53, _) => misfit("key", "expected KEY_ID:SECRET"),
             (ProviderKind::Rfc2136, [algorithm, name, secret])
                 if is_made_of(name, b"-_.") && is_made_of(secret, b"+/=") =>
@@ -224,6 +242,15 @@ impl DnsProvider {
     }
 }
 
+/// Whether `name` is below a domain, and leaves room for `ns1-` before it and a site's name below it.
+fn is_subdomain(name: &str) -> bool {
+    let labels = Vec::from_iter(name.split('.'));
+    labels.len() >= 3
+        && name.len() <= DELEGATED_NAME_BYTES_MAX
+        && labels.iter().all(|it| is_made_of(it, b"-") && it.len() <= DELEGATED_LABEL_BYTES_MAX)
+        && name.parse::<std::net::IpAddr>().is_err()
+}
+
 /// Whether `text` has letters, digits or these `others`, and nothing else.
 fn is_made_of(text: &str, others: &[u8]) -> bool {
     !text.is_empty() && text.bytes().all(|it| it.is_ascii_alphanumeric() || others.contains(&it))
@@ -263,6 +290,11 @@ mod tests {
             ),
             (json!({ "kind": "route53", "key": "ID:se/cret", "zone_id": "Z1" }), None),
             (json!({ "kind": "route53", "key": "ID" }), Some("key")),
+            (json!({ "kind": "route53", "key": "ASIA1:secret" }), Some("key")),
+            (json!({ "kind": "route53", "key": "ID:secret:session" }), Some("key")),
+            (json!({ "kind": "route53", "key": "a:b", "delegate": "cdn.shop.example" }), None),
+            (json!({ "kind": "route53", "key": "a:b", "delegate": "a.example" }), Some("delegate")),
+            (json!({ "kind": "route53", "key": "a:b", "delegate": "*.a.b.c" }), Some("delegate")),
             (json!({ "kind": "route53", "key": "a:b", "zone_id": "../x" }), Some("zone_id")),
             (json!({ "kind": "route53", "key": "a:b", "ttl_seconds": 0 }), Some("ttl_seconds")),
             (json!({ "kind": "rfc2136", "key": key, "server": "[::1]:5353" }), None),

@@ -36,6 +36,8 @@ pub fn new_key(document: &Document) -> Option<&'static str> {
         (shares, "share_if_public"),
         (matches!(document, Document::Countries(_)), "countries"),
         (site.is_some_and(|it| it.accesses().any(|it| it.key.is_some())), "access.key"),
+        (document.as_dns_provider().is_some_and(|it| it.delegate.is_some()), "delegate"),
+        (site.is_some_and(|it| !it.dns_regions.is_empty()), "dns_regions"),
         (site.is_some_and(|it| it.signature_in_path), "signature_in_path"),
         (in_response_rule(|it| it.redirect_target), "redirect_target"),
         (in_behavior(|it| it.serve_stale_on_error), "serve_stale_on_error"),

@@ -11,8 +11,6 @@ pub const CONNECTIONS_MIN: usize = 5;
 pub const EDGE_ADDRESSES_MAX: usize = 4;
 /// Name servers of a zone: their names must fit into one datagram.
 pub const NAME_SERVERS_MAX: usize = 8;
-/// Edges that a node names in gossip because viewers do not reach them.
-pub const UNREACHED_MAX: usize = 24;
 /// Edges between which distances are remembered; those to others are estimated.
 pub const EDGES_APART_MAX: usize = 512;
 /// Rate limit of DNS answers per second for one network. Beyond it, queries must use TCP, which
@@ -24,7 +22,7 @@ pub const DNS_CONNECTIONS_MAX: usize = 256;
 pub const DNS_CONNECTIONS_EACH_MAX: usize = 16;
 /// DNS providers of a mesh.
 pub const DNS_PROVIDERS_MAX: usize = 20;
-/// Domains whose records a mesh keeps at providers: a dead edge costs three calls for each.
+/// Domains whose records a mesh keeps at providers: a dead edge costs two log entries for each.
 pub const DNS_DOMAINS_MAX: usize = 500;
 /// Addresses of one family that a domain gets there, so that an answer fits into a datagram.
 pub const DNS_ADDRESSES_MAX: usize = 16;

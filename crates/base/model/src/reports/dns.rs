@@ -38,6 +38,8 @@ pub enum RecordType {
     Cname,
     /// Text, for an ACME challenge.
     Txt,
+    /// A name server of a delegated zone.
+    Ns,
 }
 
 /// How a provider answers with a record.
@@ -65,6 +67,41 @@ pub struct DnsReport {
     pub without_credential: Vec<String>,
 }
 
+/// The zone that a provider delegates to the mesh.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct DelegationReport {
+    /// Its name.
+    pub zone: Host,
+    /// The provider of its parent.
+    pub provider: String,
+    /// Whether domains can become CNAMEs into it.
+    pub state: DelegationState,
+    /// Why they cannot.
+    pub reason: Option<String>,
+    /// The nodes that resolvers are sent to.
+    pub name_servers: Vec<String>,
+    /// The domains that become CNAMEs once an operator has agreed.
+    pub proposed: Vec<Host>,
+    /// The domains that are CNAMEs, and so reach the nearest edge.
+    pub aliased: Vec<Host>,
+}
+
+/// How far a delegation is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum DelegationState {
+    /// Name servers are probed, or their records propagate.
+    Starting,
+    /// It needs the operator. CNAMEs that exist stay.
+    Blocked,
+    /// The parent refers resolvers to two name servers or more.
+    Ready,
+    /// `delegate` is gone. Domains get their addresses back, and then the delegation is deleted.
+    Ending,
+}
+
 /// An edge that is to leave the DNS.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
@@ -83,13 +120,13 @@ pub struct DrainedEdge {
 pub struct DomainReport {
     /// Its name.
     pub domain: Host,
-    /// Its site.
+    /// Its site; empty for a delegated zone and its name servers.
     pub site: String,
     /// Its provider.
     pub provider: String,
     /// The TTL that the mesh writes.
     pub ttl_seconds: u32,
-    /// The addresses that it should have.
+    /// The values that its records should have.
     pub wanted: Vec<String>,
     /// What the provider had when it was last read or written.
     pub records: Vec<DnsRecord>,
@@ -158,6 +195,11 @@ impl DnsRecord {
         }))
     }
 
+    /// The values of `records`.
+    pub fn values(records: &[DnsRecord]) -> impl Iterator<Item = &str> {
+        records.iter().map(|it| it.value.as_str())
+    }
+
     /// The addresses with which name servers answer for `records`, as far as these tell.
     pub fn addresses(records: &[DnsRecord]) -> BTreeSet<IpAddr> {
         let plain = records.iter().filter(|it| it.mode == RecordMode::Plain);
@@ -188,12 +230,13 @@ impl RecordType {
             RecordType::Aaaa => "AAAA",
             RecordType::Cname => "CNAME",
             RecordType::Txt => "TXT",
+            RecordType::Ns => "NS",
         }
     }
 
     /// The type with this name, unless the mesh has no use for it.
     pub fn named(name: &str) -> Option<RecordType> {
-        let mut all = RecordType::OF_ADDRESSES.iter().chain([&RecordType::Txt]);
+        let mut all = RecordType::OF_ADDRESSES.iter().chain([&RecordType::Txt, &RecordType::Ns]);
         all.find(|kind| kind.as_str().eq_ignore_ascii_case(name)).copied()
     }
 }

@@ -18,7 +18,7 @@ use crate::images::Images;
 use crate::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 use crate::logging::Logging;
 pub use crate::misfit::Misfit;
-use crate::name::{DistributionName, Invalid};
+use crate::name::{DistributionName, Invalid, Region};
 use crate::name_pattern::NamePattern;
 use crate::origin::{self, Origin, OriginGroup};
 use crate::origin_response::OriginResponseRule;
@@ -154,6 +154,10 @@ pub struct Distribution {
     /// edges. It also answers their ACME challenges. Without the key, records stay as they are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<DefinitionName>,
+    /// With `dns`: the regions whose edges are in the address records. While these have no healthy
+    /// edge, the others stand in. It does not limit the domains that are CNAMEs to the nearest edge.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dns_regions: Vec<Region>,
     /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
@@ -289,6 +293,7 @@ impl Distribution {
             nextjs_images: None,
             signature_in_path: false,
             dns: None,
+            dns_regions: Vec::new(),
             viewer_certificate: None,
             client_roots: None,
             http_version: None,

@@ -97,6 +97,7 @@ impl Session {
             problems::fallbacks(&own, &healths),
             problems::detours(&healths),
             dns,
+            super::regions::location_problems(&state, &peers, &self.process.facts()),
             self.reported_problems(&healths),
         ]
         .concat();

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use control::State;
 use follow::Peer;
-use model::NodeName;
-use model::sort;
+use model::{Member, NodeName, sort};
 use placement::regions::{self, Distance, Outlier};
+use placement::routing::Place;
 use wire::gossip::Facts;
 use wire::regions::PeerRtt;
 
-use crate::view::{RegionRtt, RegionWarning};
+use crate::view::{RegionRtt, RegionWarning, Trouble};
 
 /// The RTT between possible voters above which `raft.distance = "lan"` does harm.
 const LAN_RTT_MAX: Duration = Duration::from_millis(30);
@@ -49,6 +49,35 @@ pub(super) fn timing_warning(distances: &[Distance<'_>], facts: &AllFacts) -> Op
             LAN_RTT_MAX.as_millis()
         )
     })
+}
+
+/// The edges whose locations cannot be true, given their RTTs. Of two that contradict each other, it is
+/// the one that contradicts more.
+pub(super) fn location_problems(state: &State, peers: &[Peer], facts: &AllFacts) -> Vec<Trouble> {
+    if state.dns_ttl_seconds().is_none() {
+        return Vec::new();
+    }
+    let place = |it: &Member| Place::of_tenths(facts.get(&it.name)?.0.front.as_ref()?.place?);
+    let mut contradictions = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for Distance { ends: [one, other], rtt } in distances(state, peers, facts) {
+        if let Some((here, there)) = place(one).zip(place(other))
+            && here.contradicts(there, rtt.as_secs_f32() * 1_000.0)
+        {
+            contradictions.entry(&one.name).or_default().insert(&other.name, rtt);
+            contradictions.entry(&other.name).or_default().insert(&one.name, rtt);
+        }
+    }
+    let problem = |(edge, others): (&&NodeName, &BTreeMap<&NodeName, Duration>)| {
+        let (other, rtt) =
+            others.iter().find(|(it, _)| contradictions[*it].len() <= others.len())?;
+        let what = format!(
+            "the location of {edge} does not fit its RTT of {} ms to {other}, so viewers may get a far \
+             edge: set routing.location on the node that is wrong",
+            rtt.as_millis()
+        );
+        Some(Trouble::new(format!("location/{edge}"), what))
+    };
+    contradictions.iter().filter_map(problem).collect()
 }
 
 pub(super) fn report(

@@ -42,6 +42,7 @@ impl Session {
             local_origins,
             health,
             last_problems,
+            delegation,
             // These are about the node alone.
             refetched: _,
             is_copy_on_write: _,
@@ -64,6 +65,7 @@ impl Session {
         versioned_files.retain(|(site, _)| is_own(site.as_str()));
         local_origins.retain(|site| is_own(site));
         last_problems.clear();
+        *delegation = None;
         let NodeHealth {
             overloads,
             fallbacks,

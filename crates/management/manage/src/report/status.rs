@@ -66,7 +66,7 @@ impl Session {
             region_rtts,
             region_warnings,
             distributions: state.distributions().count() as u64,
-            dns_ttl_seconds: state.zone().map(|zone| zone.ttl_seconds),
+            dns_ttl_seconds: state.dns_ttl_seconds(),
         }
     }
 }
@@ -99,6 +99,11 @@ fn describe(member: &Member, alive: bool, said: &Facts, head: u64, lease: Durati
         certificate_expires: said.certificate_expires,
         incompatible: None,
         draining: false,
+        location: said
+            .front
+            .as_ref()
+            .and_then(|it| it.place)
+            .map(|it| it.map(|it| f64::from(it) / 10.0)),
         lacks: said.lacks.iter().map(ToString::to_string).collect(),
         log_fault: said.log_fault.map(|fault| fault.as_str().to_owned()),
     }

@@ -91,7 +91,12 @@ impl Session {
     pub async fn route(&self, query: RouteQuery) -> Result<Route, Error> {
         let query = GetRoute { viewer: query.viewer, distribution: query.distribution };
         let mut servers = self.process.facts();
-        servers.retain(|_, (said, is_alive)| *is_alive && !said.name_server.is_empty());
+        let state = self.log.state();
+        servers.retain(|_, (said, is_alive)| {
+            let is_listed =
+                said.front.as_ref().is_some_and(|it| state.is_name_server(&it.addresses));
+            *is_alive && (is_listed || !said.name_server.is_empty())
+        });
         let other = servers.keys().next().filter(|_| !servers.contains_key(&self.me.name));
         let route = match self.nodes.ask(other.unwrap_or(&self.me.name), &query).await {
             Err(_) if other.is_some() => self.nodes.ask(&self.me.name, &query).await,

@@ -156,6 +156,11 @@ pub struct NodeStatus {
     /// beginning of the digest of a bucket's key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lacks: Vec<String>,
+    /// The latitude and longitude of an edge: its `routing.location`, or else that of its address in
+    /// the database of countries.
+    #[serde(default)]
+    #[schema(value_type = Option<Vec<f64>>, min_items = 2, max_items = 2)]
+    pub location: Option<[f64; 2]>,
     /// Whether no new viewers are sent to it.
     #[serde(default)]
     pub draining: bool,

@@ -96,7 +96,7 @@ fn flaw(list: &Redirects, row: &ListedRedirect, hosts: &[String]) -> Option<Stri
         hosts.iter().any(overlaps)
     };
     if let Some(host) = row.from.host.as_ref().filter(|host| !is_alias(host)) {
-        return Some(format!("never matches, since {host} is no alias of a site in this file"));
+        return Some(format!("never matches, since {host} is no domain of a site in this file"));
     } else if let Some(name) = row.unknown_placeholder() {
         return Some(format!(
             "{name} stays in the target as text, since the source gives it no value"

@@ -13,6 +13,7 @@ use model::{Distribution, Host, Invalidation, Origin, Right, Token, certificate_
 
 use crate::acme;
 use crate::command::{Batch, Change, Command};
+use crate::dns::Update;
 use crate::rollouts::{Step, Target};
 use crate::state::State;
 use crate::state::scope::reachable;
@@ -112,7 +113,9 @@ impl State {
                 let is_own = token.distributions.is_none() || self.is_host_of(token, host);
                 is_own.then_some(()).ok_or_else(|| Denial::Host(host.clone()))
             }
-            Command::Dns(_) => require_mesh(token, Right::Write),
+            Command::Dns(_) | Command::DnsUpdate(Update::Agree(_)) => {
+                require_mesh(token, Right::Write)
+            }
             _ => require_mesh(token, Right::Admin),
         }
     }

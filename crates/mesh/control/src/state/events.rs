@@ -71,6 +71,9 @@ impl State {
             Command::Join { member, .. } => of_node("join", &member.name),
             Command::Leave { name, .. } => of_node("remove", name),
             Command::Revoke { name, .. } => of_node("revoke", name),
+            Command::DnsUpdate(crate::dns::Update::Agree(hosts)) => {
+                event("delegate", None, format!("the DNS records of {} domains", hosts.len()))
+            }
             Command::Dns(change) if change.is_by_operator => {
                 let action = if change.name.is_some() { "replace" } else { "put back" };
                 event(action, None, format!("the DNS records of {}", change.host))

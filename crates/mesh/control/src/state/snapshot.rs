@@ -27,7 +27,7 @@ use crate::addresses::Entries;
 use crate::audit::Trail;
 use crate::changes::Changes;
 use crate::command::{CommandId, Record};
-use crate::dns::ManagedName;
+use crate::dns::{Delegation, ManagedName, RecordDetails};
 use crate::document;
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
@@ -135,6 +135,8 @@ sections! {
     "stale_if_error" 1 state.stale_if_error: StaleIfError,
     "has_path_purges" 1 state.modes.has_path_purges: bool,
     "dns_names" 1 state.dns_names: BTreeMap<Host, ManagedName>,
+    "dns_details" 1 state.dns_details: BTreeMap<Host, RecordDetails>,
+    "delegation" 1 state.delegation: Option<Arc<Delegation>>,
 }
 
 /// The state, and the documents of its table that no index has.

@@ -11,6 +11,10 @@ const EARTH_RADIUS_KM: f32 = 6_371.0;
 /// Light needs 1 ms for 100 km of fibre and back, and cables are half as long again as the shortest
 /// way.
 const KM_IN_A_MS: f32 = 67.0;
+const FIBRE_KM_IN_A_MS: f32 = 100.0;
+/// How far a machine may be from the one point that stands for its country, and the RTT across one.
+const COUNTRY_KM: f32 = 2_500.0;
+const DETOUR_MS: f32 = 100.0;
 /// What the viewer's own connection adds.
 const ACCESS_MS: f32 = 4.0;
 
@@ -43,10 +47,32 @@ impl Place {
         PLACES.get(&country).copied()
     }
 
+    /// The place that gossip gives in tenths of a degree.
+    pub fn of_tenths([latitude, longitude]: [i16; 2]) -> Option<Place> {
+        Place::at(f32::from(latitude) / 10.0, f32::from(longitude) / 10.0)
+    }
+
+    /// Its latitude and longitude in tenths of a degree.
+    pub fn tenths(self) -> [i16; 2] {
+        let [x, y, z] = self.0;
+        [z.atan2(x.hypot(y)), y.atan2(x)].map(|it| (it.to_degrees() * 10.0).round() as i16)
+    }
+
     /// The usual round trip time to a viewer at `other`, in milliseconds.
     pub fn rtt_ms(self, other: Place) -> f32 {
+        ACCESS_MS + self.km_to(other) / KM_IN_A_MS
+    }
+
+    /// Whether machines here and at `other` cannot have this RTT: it is faster than light in fibre,
+    /// or far slower than any detour.
+    pub fn contradicts(self, other: Place, rtt_ms: f32) -> bool {
+        rtt_ms * FIBRE_KM_IN_A_MS + COUNTRY_KM < self.km_to(other)
+            || rtt_ms > 3.0 * self.rtt_ms(other) + DETOUR_MS
+    }
+
+    fn km_to(self, other: Place) -> f32 {
         let cosine: f32 = self.0.iter().zip(other.0).map(|(one, two)| one * two).sum();
-        ACCESS_MS + cosine.clamp(-1.0, 1.0).acos() * EARTH_RADIUS_KM / KM_IN_A_MS
+        cosine.clamp(-1.0, 1.0).acos() * EARTH_RADIUS_KM
     }
 }
 
@@ -58,6 +84,21 @@ mod tests {
     fn every_country_has_a_place() {
         assert_eq!(PLACES.len(), COUNTRIES.lines().count());
         assert!(PLACES.keys().all(|country| country.is_assigned()) && PLACES.len() == 250);
+    }
+
+    #[test]
+    fn only_impossible_rtts_contradict_two_places() {
+        let place = |country| Place::of_country(Country::parse(country).unwrap()).unwrap();
+        for (one, other, rtt_ms, expect) in [
+            ("DE", "US", 90.0, false),
+            ("DE", "US", 5.0, true),
+            ("US", "US", 70.0, false),
+            ("US", "US", 180.0, true),
+            ("BR", "ZA", 340.0, false),
+        ] {
+            assert_eq!(place(one).contradicts(place(other), rtt_ms), expect, "{one} {other}");
+        }
+        assert_eq!(Place::of_tenths([-339, 1512]).unwrap().tenths(), [-339, 1512]);
     }
 
     #[test]

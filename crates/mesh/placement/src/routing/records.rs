@@ -40,7 +40,9 @@ pub enum AddressHealth {
 pub struct EdgeSurvey {
     /// Their addresses.
     pub addresses: BTreeMap<IpAddr, AddressHealth>,
-    /// The number of those that are in service.
+    /// Those of them that alone are used, while one of these is.
+    pub preferred: BTreeSet<IpAddr>,
+    /// The number of edges that are in service.
     pub edges: usize,
     /// How many of these look dead.
     pub dead: usize,
@@ -112,6 +114,9 @@ impl AddressSelector {
             }
         };
         let mut wanted = Vec::from_iter(self.histories.iter().filter(is_wanted).map(|it| *it.0));
+        if wanted.iter().any(|it| survey.preferred.contains(it)) {
+            wanted.retain(|it| survey.preferred.contains(it));
+        }
         // The domain must not be left with addresses that are about to leave too.
         let is_unchanged = wanted.iter().eq(present);
         let is_served = wanted.iter().any(|it| health(it) == AddressHealth::Healthy);
@@ -163,6 +168,7 @@ mod tests {
     struct Domain {
         selector: AddressSelector,
         present: BTreeSet<IpAddr>,
+        preferred: BTreeSet<IpAddr>,
         seconds: u64,
         writes: usize,
     }
@@ -182,6 +188,7 @@ mod tests {
         fn run(&mut self, seconds: u64, edges: &[AddressHealth]) -> Option<Hold> {
             let survey = EdgeSurvey {
                 addresses: edges.iter().enumerate().map(|(at, it)| (address(at), *it)).collect(),
+                preferred: self.preferred.clone(),
                 edges: edges.iter().filter(|it| **it != Excluded).count(),
                 dead: edges.iter().filter(|it| **it == Failing).count(),
             };
@@ -211,6 +218,18 @@ mod tests {
         assert_eq!(domain.present.len(), 2);
         domain.run(1, &[Healthy; 3]);
         assert_eq!(domain.present.len(), 3);
+    }
+
+    #[test]
+    fn others_stand_in_while_no_preferred_edge_is_healthy() {
+        let mut domain = Domain { preferred: [address(0)].into(), ..Domain::default() };
+        domain.run(5, &[Healthy; 3]);
+        domain.run(11, &[Failing, Healthy, Healthy]);
+        assert_eq!((&domain.present, domain.writes), (&domain.preferred, 1));
+        domain.run(1, &[Failing, Healthy, Healthy]);
+        assert_eq!(domain.present, [address(1), address(2)].into());
+        domain.run(32, &[Healthy; 3]);
+        assert_eq!((&domain.present, domain.writes), (&domain.preferred, 3));
     }
 
     #[test]

@@ -1,14 +1,11 @@
 //! Who finds out whether viewers reach an edge: three other nodes ask it each second, at the door
 //! that viewers use.
 
-use model::limits::routing::UNREACHED_MAX;
 use model::{Member, NodeName};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The number of nodes that ask each edge.
 const WATCHERS: usize = 3;
-/// How often in a row a node must get no answer.
-const IN_A_ROW: u32 = 2;
 
 /// The members that ask `edge`, chosen among those that are `alive`: of other regions, if there are
 /// enough. All nodes choose the same.
@@ -29,34 +26,6 @@ pub fn is_unreached(reached: impl Iterator<Item = bool>) -> bool {
     let (all, missed) =
         reached.fold((0, 0), |(all, missed), reached| (all + 1, missed + usize::from(!reached)));
     missed * 2 > all
-}
-
-/// What one node has seen of an edge.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Sight {
-    missed: u32,
-}
-
-impl Sight {
-    /// Notes whether it answered.
-    pub fn note(&mut self, has_answered: bool) {
-        self.missed = if has_answered { 0 } else { self.missed + 1 };
-    }
-
-    /// Whether it has not answered several times in a row.
-    pub fn is_unreached(self) -> bool {
-        self.missed >= IN_A_ROW
-    }
-
-    /// The marks of these edges, as many as gossip has room for.
-    pub fn marks<'a>(edges: impl Iterator<Item = &'a NodeName>) -> Vec<u32> {
-        edges.map(Sight::mark).take(UNREACHED_MAX).collect()
-    }
-
-    /// The number that stands for an edge in gossip.
-    pub fn mark(edge: &NodeName) -> u32 {
-        xxh3_64_with_seed(edge.as_str().as_bytes(), 0) as u32
-    }
 }
 
 #[cfg(test)]
@@ -81,13 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn most_watchers_must_have_missed_it_twice() {
-        let mut sight = Sight::default();
-        let states = [false, true, false, false, true].map(|answered| {
-            sight.note(answered);
-            sight.is_unreached()
-        });
-        assert_eq!(states, [false, false, false, true, false]);
+    fn most_watchers_must_have_missed_it() {
         for (reached, expect) in [
             (&[][..], false),
             (&[false], true),

@@ -35,7 +35,7 @@ const RENEW: Duration = Duration::from_secs(1);
 /// Announce the anycast addresses of an edge, while it is healthy.
 ///
 /// Reads the addresses from [anycast] in the node's file, and puts them on the network devices
-/// shoal0 and shoal1, from where BIRD announces them. See docs/guides/routing.md. Needs
+/// shoal0 and shoal1, from where BIRD announces them. See docs/guides/dns.md. Needs
 /// CAP_NET_ADMIN.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {

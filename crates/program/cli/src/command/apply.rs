@@ -103,9 +103,9 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         return checked(&files.site, &files.warnings, globals).map(|()| ExitCode::SUCCESS);
     }
     let domains = https::domains(&files.site);
-    let dns_domains = dns::domains(&files.site.distribution);
+    let dns_domains = dns::domains(&files.site.distribution, &files.site.definitions);
     anyhow::ensure!(
-        arguments.replace_records.is_none() || !dns_domains.is_empty(),
+        arguments.replace_records.is_none() || dns_domains.is_some(),
         "--replace-records has no effect, since no site in the files has `dns`"
     );
     let authority = match files.authority()? {
@@ -128,16 +128,16 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         report.authority = Some((request.authority.directory, change));
     }
     let follow_up = async {
-        let new = match dns_domains.is_empty() {
-            true => Vec::new(),
-            false => {
-                dns::take_over(dns_domains, arguments.replace_records.as_deref(), globals).await?
+        let new = match dns_domains {
+            None => None,
+            Some(domains) => {
+                dns::take_over(domains, arguments.replace_records.as_deref(), globals).await?
             }
         };
         if !domains.is_empty() {
             certificate_orders::wait(&domains, &globals.admin, globals.json).await?;
         }
-        if !new.is_empty() {
+        if let Some(new) = new {
             dns::wait_until_served(&new, globals).await;
         }
         Ok(())

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use manage::view::{DnsRestore, DomainRecords};
+use manage::view::{DnsRestore, DnsStatus, DomainRecords};
 use model::Host;
-use model::dns::{DnsRecord, DnsReport, DomainReport, DomainState};
+use model::dns::{DelegationReport, DelegationState, DnsRecord, DomainReport, DomainState};
 use terminal::output::{BAD, BOLD, DIM, GOOD, inline, paint};
 
 use crate::client::Globals;
@@ -38,10 +38,13 @@ enum What {
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     match arguments.what {
         What::Status => {
-            let report: DnsReport = globals.admin.get("/v1/dns", TIMEOUT).await?;
-            globals.show(&report, || match &report.domains[..] {
+            let status: DnsStatus = globals.admin.get("/v1/dns?check=true", TIMEOUT).await?;
+            globals.show(&status, || match &status.records.domains[..] {
                 [] => "no site has the key `dns`, which names a [[dns_provider]]\n".to_owned(),
-                domains => Vec::from_iter(domains.iter().map(details)).join("\n"),
+                domains => {
+                    let zone = status.delegation.iter().map(|it| delegation(it) + "\n");
+                    Vec::from_iter(zone.chain(domains.iter().map(details))).join("\n")
+                }
             })
         }
         What::Restore { domain } => {
@@ -55,11 +58,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 
 /// A line for each of the first domains, those that differ first. A mesh without a leader has none.
 pub(super) async fn summary(globals: &Globals) -> String {
-    let report: DnsReport =
+    let status: DnsStatus =
         globals.admin.get("/v1/dns", Duration::from_secs(2)).await.unwrap_or_default();
-    let mut domains = report.domains;
+    let mut domains = status.records.domains;
+    domains.retain(|it| !it.site.is_empty());
     domains.sort_by_key(|it| it.state == DomainState::InSync);
-    let mut text = String::new();
+    let mut text =
+        String::from_iter(status.delegation.iter().map(|it| format!("DNS: {}\n", delegation(it))));
     for domain in domains.iter().take(SUMMARY_MAX) {
         text += &format!("DNS {}: {}", domain.domain, state(domain));
         text += &match domain.state {
@@ -77,9 +82,22 @@ pub(super) async fn summary(globals: &Globals) -> String {
     text
 }
 
+/// One sentence about the delegated zone.
+pub(super) fn delegation(report: &DelegationReport) -> String {
+    let DelegationReport { zone, reason, name_servers, .. } = report;
+    let reason = reason.as_ref().map(|it| format!(": {}", inline(it))).unwrap_or_default();
+    match report.state {
+        DelegationState::Ready => format!("{zone} is delegated to {}", values(name_servers)),
+        DelegationState::Starting => format!("the delegation of {zone} is starting"),
+        DelegationState::Blocked => format!("no domain becomes a CNAME into {zone}{reason}"),
+        DelegationState::Ending => format!("the delegation of {zone} is ending{reason}"),
+    }
+}
+
 fn details(report: &DomainReport) -> String {
     let DomainReport { domain, site, provider, wanted, records, replaced, .. } = report;
-    let about = paint(DIM, format!("site {site}, provider {provider}"));
+    let owner = if site.is_empty() { "delegation".to_owned() } else { format!("site {site}") };
+    let about = paint(DIM, format!("{owner}, provider {provider}"));
     let mut lines = vec![format!("{}   {}   {about}", paint(BOLD, domain), state(report))];
     lines.extend(report.reason.iter().map(|reason| format!("  {}", inline(reason))));
     let mut rows = vec![("wanted", values(wanted))];

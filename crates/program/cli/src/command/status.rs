@@ -108,6 +108,10 @@ fn table(status: &Status) -> String {
     );
     let mut regions = regions::rtts(&status.region_rtts, WIDTH);
     regions.extend(status.region_warnings.iter().map(regions::warning));
+    if status.dns_ttl_seconds.is_some() {
+        regions
+            .extend(nodes.iter().filter(|it| it.tiers.iter().any(|it| it == "edge")).map(location));
+    }
     let expiry = expiry(nodes, Machine.since_1970());
     let canary = self::canary(*canary);
     let quorum = status.quorum_warning.iter().flat_map(|warning| warning.split_inclusive(". "));
@@ -118,6 +122,16 @@ fn table(status: &Status) -> String {
         releases(nodes),
         paint(DIM, legend)
     )
+}
+
+fn location(edge: &NodeStatus) -> String {
+    match edge.location {
+        Some([latitude, longitude]) => {
+            format!("{} is located at {latitude}, {longitude}\n", edge.name)
+        }
+        None if edge.alive => format!("{} has no location: set routing.location\n", edge.name),
+        None => String::new(),
+    }
 }
 
 /// Names the nodes of another release: those that are refused, and those that are still to be upgraded.
@@ -275,6 +289,7 @@ mod tests {
             tiers: tiers.iter().map(ToString::to_string).collect(),
             alive: true,
             lacks: Vec::new(),
+            location: None,
             role: NodeRole::Follower,
             address: ([10, 0, 0, 1], 7400).into(),
             http: Some(([100, 100, 100, 100], 18_080).into()),

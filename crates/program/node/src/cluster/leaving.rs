@@ -20,7 +20,7 @@ pub(crate) async fn keep(follow: Arc<Follow>, connections: Shutdown) {
         let now = Machine.now();
         let patience = {
             let state = follow.replica.state();
-            let ttl = state.zone().map_or(0, |zone| zone.ttl_seconds);
+            let ttl = state.dns_ttl_seconds().unwrap_or(0);
             let drains = state.draining_since(&follow.name).is_some();
             drains.then(|| Duration::from_secs(ttl.into()))
         };

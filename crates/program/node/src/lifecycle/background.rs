@@ -32,8 +32,9 @@ use crate::cluster::foundation::Foundation;
 use crate::cluster::observations::Observer;
 use crate::cluster::{belonging, news, rtts, ways};
 use crate::config::{Config, Distance};
+use crate::listeners::name_server;
 use crate::routing::measurements::{self, Bounds};
-use crate::routing::{paths, watch};
+use crate::routing::paths;
 use crate::services::Services;
 use crate::serving::cache_shares;
 use crate::system::allocator;
@@ -108,7 +109,7 @@ pub(crate) fn start(
     endless(offload::run(serve::upkeep(world.clone())).boxed());
     endless(news::log_outliers(world.outliers.clone()).boxed());
     endless(shields::keep(follow.clone(), services.relay.clone()).boxed());
-    endless(services.dns_records.clone().keep().boxed());
+    endless(services.routing.records.clone().keep().boxed());
     endless(services.relay.clone().end_pauses().boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(world.clone()).boxed());
@@ -117,7 +118,7 @@ pub(crate) fn start(
     tasks.spawn(observer.run().boxed());
 }
 
-/// Measures how far viewers are if there are any, and whether they reach other edges.
+/// Measures how far viewers are if there are any, and answers for a delegated zone.
 fn route_viewers(
     endless: &mut impl FnMut(BoxFuture<'static, ()>),
     config: &Config,
@@ -126,8 +127,6 @@ fn route_viewers(
     http: SocketAddr,
 ) {
     let (me, measurements) = (&foundation.me, &services.routing.measurements);
-    let (neighbours, gossip) = (services.neighbours.clone(), services.gossip.clone());
-    endless(watch::keep(measurements.clone(), neighbours, gossip, me.name.clone()).boxed());
     if me.tiers.contains(Tier::Edge) {
         let bounds = Bounds {
             ports: [Some(http), config.https].into_iter().flatten().map(|at| at.port()).collect(),
@@ -140,6 +139,12 @@ fn route_viewers(
         let me = foundation.me_for_viewers();
         endless(crate::routing::addresses::warn(config, &me, foundation.replica.clone()).boxed());
         endless(paths::keep(measurements.clone()).boxed());
+        if config.dns.is_none() {
+            endless(
+                name_server::serve_delegated(services.routing.clone(), services.nodes.clone())
+                    .boxed(),
+            );
+        }
     }
 }
 

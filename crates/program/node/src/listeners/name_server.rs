@@ -1,23 +1,29 @@
-//! The name server of a node, if it has one.
+//! The name server of a node: that of its file's `[dns]`, or else that of a delegated zone.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 use std::time::Duration;
 
 use control::Command;
+use control::dns::Delegation;
 use dns::Server;
-use follow::Follow;
+use dns_records::Mesh;
+use follow::nodes::Nodes;
+use follow::{Follow, join_all};
 use pki::commit::commit;
+use tokio::time::sleep;
 
 use crate::config::{Config, DnsSettings};
 use crate::listeners::sockets::{Role, Sockets};
-use crate::routing::names::Names;
-use crate::routing::{guide, learn};
+use crate::routing::names::{DelegatedNames, Names};
+use crate::routing::{Routing, guide, learn};
 use crate::services::Services;
 
-/// The pause before the zone is put into the log again.
+/// The pause before the zone is put into the log again, or a port is tried again.
 const AGAIN: Duration = Duration::from_secs(2);
+/// How often the log is checked for a delegation.
+const POLL: Duration = Duration::from_secs(1);
 
 /// Bound to its port, not yet answering.
 pub(crate) struct NameServer {
@@ -63,6 +69,63 @@ impl NameServer {
     }
 }
 
+/// Answers for the delegated zone whenever there is one.
+pub(crate) async fn serve_delegated(routing: Routing, nodes: Arc<dyn Nodes>) {
+    let zone = || routing.port.state().delegation().map(|it| it.zone.clone());
+    loop {
+        let Some(delegation) = routing.port.state().delegation().cloned() else {
+            sleep(POLL).await;
+            continue;
+        };
+        let ended = async {
+            while zone().as_ref() == Some(&delegation.zone) {
+                sleep(POLL).await;
+            }
+        };
+        let served =
+            routing.measurements.addresses().iter().map(|it| serve_at(*it, &delegation, &routing));
+        let guide = &routing.guide;
+        tokio::select! {
+            () = ended => {}
+            _ = async { tokio::join!(guide::keep(guide.clone()), learn::keep(guide.clone(), nodes.clone()), join_all(served)) } => {}
+        }
+    }
+}
+
+/// Binds only the address for `advertised`, since systemd-resolved has the port at another one.
+async fn serve_at(advertised: IpAddr, delegation: &Delegation, routing: &Routing) {
+    let model::Zone { name, ttl_seconds } = &delegation.zone;
+    let name_servers = Vec::from_iter(delegation.name_servers().map(|it| it.to_string()));
+    let Ok(zone) = dns::Zone::new(name.as_str(), &name_servers, *ttl_seconds) else { return };
+    // Resolvers would keep an empty answer.
+    while routing.guide.learned.fleet.load().edges.iter().all(|it| it.addresses.is_empty()) {
+        sleep(POLL / 4).await;
+    }
+    let mut has_warned = false;
+    let server = loop {
+        match open_behind((advertised, dns::PORT).into()).await {
+            Ok(server) => break server,
+            Err(error) if !std::mem::replace(&mut has_warned, true) => {
+                tracing::warn!(
+                    "this edge is no name server for {name} until it gets the port: {error:#}"
+                );
+            }
+            Err(_) => {}
+        }
+        sleep(AGAIN).await;
+    };
+    let names = DelegatedNames { guide: routing.guide.clone(), zone: delegation.zone.clone() };
+    server.serve(zone, Arc::new(names), routing.queries.clone()).await;
+}
+
+/// Behind a NAT, the machine's own address is that of the route to the public one.
+async fn open_behind(mut address: SocketAddr) -> anyhow::Result<Server> {
+    if UdpSocket::bind((address.ip(), 0)).is_err() {
+        address.set_ip(dns::socket_toward(address).await?.local_addr()?.ip());
+    }
+    Ok(Server::open(address, None, None).await?)
+}
+
 /// Puts the zone into the log, so that edges know the names in it. It does so once: another node
 /// may have another zone.
 async fn tell(follow: Arc<Follow>, zone: model::Zone) {
@@ -92,6 +155,6 @@ async fn tell(follow: Arc<Follow>, zone: model::Zone) {
             }
             Err(error) => tracing::debug!(%error, "the zone is not in the log yet"),
         }
-        tokio::time::sleep(AGAIN).await;
+        sleep(AGAIN).await;
     }
 }

@@ -80,6 +80,7 @@ async fn fill(node: &Sources, section: Section, report: &mut NodeReport) {
         }
         Section::Capabilities => report.local_origins = node.relay.local_origins.sites(),
         Section::Health(watched) => report.health = health(node, watched).await,
+        Section::Delegation => report.delegation = node.routing.records.delegation(),
         Section::LastProblems => {
             report.last_problems =
                 node.manager.get().map(Manager::last_problems).unwrap_or_default();

@@ -1,33 +1,33 @@
 //! Knows all edges, and where to send a viewer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use follow::Follow;
+use control::State;
+use dns_records::{Mesh, Probes};
 use machine::Machine;
-use membership::{Gossip, Neighbours};
-use model::{Distribution, DistributionName, Member, Network, NodeName, PriceClass, Tier};
+use model::origin::is_public;
+use model::{Distribution, DistributionName, Member, Network, NodeName, PriceClass};
 use parking_lot::{Mutex, MutexGuard};
 use placement::routing::{
-    Apart, Choice, Condition, Edge, EdgeId, Family, Fleet, Here, Known, Last, Place, Ranked, Sight,
-    Viewer, is_unreached, watchers,
+    Apart, Choice, Condition, Demand, Edge, EdgeFault, EdgeId, EdgeStatus, Family, Fleet, Here,
+    Known, Last, Place, Ranked, Service, Viewer,
 };
-use ports::{Members, Mesh};
 use wire::gossip::Facts;
 use wire::routing::{Route, Stop};
 
 use crate::config::RoutingSettings;
+use crate::routing::records::RecordsPort;
 use crate::serving::countries::Atlas;
 
 /// What the guide is made of.
 pub(crate) struct Guide {
     pub(crate) me: Member,
-    pub(crate) follow: Arc<Follow>,
-    pub(crate) gossip: Arc<Gossip>,
-    pub(crate) neighbours: Arc<Neighbours>,
+    pub(crate) mesh: Arc<RecordsPort>,
+    pub(crate) probes: Arc<Probes>,
     pub(crate) atlas: Arc<Atlas>,
     pub(crate) learned: Learned,
     pub(crate) last: Last,
@@ -37,6 +37,8 @@ pub(crate) struct Guide {
 pub(crate) struct Learned {
     pub(crate) fleet: ArcSwap<Fleet>,
     pub(crate) known: ArcSwap<Known>,
+    /// Each edge with the sites for which it lacks a certificate that another one has.
+    health: ArcSwap<BTreeMap<NodeName, (EdgeStatus, BTreeSet<DistributionName>)>>,
     numbers: Mutex<Numbers>,
 }
 
@@ -82,6 +84,7 @@ impl Learned {
         Learned {
             fleet: ArcSwap::from_pointee(fleet),
             known: ArcSwap::default(),
+            health: ArcSwap::default(),
             numbers: Mutex::default(),
         }
     }
@@ -92,25 +95,29 @@ impl Learned {
 }
 
 impl Guide {
-    /// Takes over what gossip says of edges.
+    /// Takes over what gossip and probes say of edges.
     pub(crate) fn refresh(&self) {
-        let (heard, own, mesh) = (self.gossip.heard(), self.gossip.said(), self.neighbours.mesh());
-        let said = |name: &NodeName| match *name == self.me.name {
-            true => Some(&own),
-            false => heard.get(name).map(|heard| &heard.facts),
-        };
-        let members = mesh.view.members().iter();
-        let edges = members.filter(|member| member.tiers.contains(Tier::Edge));
-        let edges = edges.filter_map(|member| {
-            let facts = said(&member.name)?;
-            let mut edge = self.edge(member, facts)?;
-            let is_gone = !mesh.lives(&member.name) || is_cut_off(member, &mesh, said);
-            if is_gone {
-                edge.condition = Condition::Dead;
-            }
-            Some(edge)
+        let state = self.mesh.state();
+        let facts = self.mesh.facts();
+        let statuses = self.probes.edges(&state);
+        let edges = statuses.iter().zip(usable_addresses(&state, &statuses));
+        let edges = edges.filter_map(|(status, usable)| {
+            self.edge(&state, status, &facts.get(&status.name)?.0, usable)
         });
-        let edges: Vec<Edge> = edges.collect();
+        let mut edges = Vec::from_iter(edges);
+        // An answer of the other family is better than that of a dead edge.
+        if edges.iter().any(Edge::takes_viewers) {
+            edges.iter_mut().filter(|it| !it.takes_viewers()).for_each(|it| it.addresses.clear());
+        }
+        let health = statuses.iter().map(|edge| {
+            let is_elsewhere =
+                |host: &&_| statuses.iter().any(|it| it.has_certificate(host) == Some(true));
+            let hosts =
+                edge.without_certificate.iter().flat_map(|it| it.iter()).filter(is_elsewhere);
+            let sites = hosts.filter_map(|it| Some(state.with_alias(it.as_str())?.1.name.clone()));
+            (edge.name.clone(), (edge.clone(), sites.collect()))
+        });
+        self.learned.health.store(Arc::new(health.collect()));
         let before = self.learned.fleet.load();
         if before.edges == edges && !self.learned.numbers().is_news {
             return;
@@ -122,50 +129,87 @@ impl Guide {
         };
         drop(numbers);
         let weights = before.weights;
-        let region =
-            self.follow.replica.state().member(&self.me.name).unwrap_or(&self.me).region.clone();
-        let here = Here { region, place: before.here.place };
+        let region = state.member(&self.me.name).unwrap_or(&self.me).region.clone();
+        let own_place = edges.iter().find(|it| it.name == self.me.name).and_then(|it| it.place);
+        let here = Here { region, place: own_place.or(before.here.place) };
         self.learned.fleet.store(Arc::new(Fleet { edges, weights, here, apart }));
     }
 
-    fn edge(&self, member: &Member, said: &Facts) -> Option<Edge> {
+    fn edge(
+        &self,
+        state: &State,
+        status: &EdgeStatus,
+        said: &Facts,
+        usable: Vec<IpAddr>,
+    ) -> Option<Edge> {
         let front = said.front.as_ref()?;
-        let state = self.follow.replica.state();
-        let is_fenced = said.lease.is_none_or(|age| age > state.lease());
-        let condition = match (state.draining_since(&member.name), is_fenced) {
-            (Some(_), _) => Condition::Draining,
-            (None, true) => Condition::Fenced,
-            (None, false) => Condition::Serving,
+        let condition = match usable.is_empty() {
+            true if status.is_alive && status.is_draining => Condition::Draining,
+            true => Condition::Dead,
+            false if said.lease.is_none_or(|age| age > state.lease()) => Condition::Fenced,
+            false => Condition::Serving,
         };
-        let degrees = |tenths: i16| f32::from(tenths) / 10.0;
         Some(Edge {
-            id: self.learned.numbers().of(&member.name),
-            name: member.name.clone(),
-            region: member.region.clone(),
-            place: front.place.and_then(|[north, east]| Place::at(degrees(north), degrees(east))),
+            id: self.learned.numbers().of(&status.name),
+            name: status.name.clone(),
+            region: status.region.clone(),
+            place: front.place.and_then(Place::of_tenths),
             price_class: front.price_class,
-            addresses: front.addresses.clone(),
+            addresses: if usable.is_empty() { front.addresses.clone() } else { usable },
             condition,
             load: f32::from(said.strain.load) / 100.0,
             failing: f32::from(said.strain.failing) / 100.0,
         })
     }
 
-    /// Finds the edges for a viewer.
-    pub(super) fn lead(&self, viewer: IpAddr, site: &Distribution, family: Family) -> Guided {
-        let class = site.price_class;
+    /// Leaves out the edges that cannot serve `site`, unless none can.
+    fn retain_able(
+        &self,
+        ranked: &mut Vec<Ranked>,
+        fleet: &Fleet,
+        site: &Distribution,
+        family: Family,
+    ) {
+        let health = self.learned.health.load();
+        let needs = Vec::from_iter(site.needs());
+        let service =
+            if site.viewer_certificate.is_some() { Service::Https } else { Service::Http };
+        let demand = Demand { needs: &needs, ..Demand::of(service, true) };
+        let is_able = |it: &Ranked| {
+            let edge = &fleet.edges[it.edge];
+            let Some((status, without_certificate)) = health.get(&edge.name) else { return true };
+            let has_certificate = Some(!without_certificate.contains(&site.name));
+            let mut given = status
+                .addresses
+                .iter()
+                .filter(|it| edge.addresses_in(family).any(|ip| ip == it.ip));
+            given.all(|it| {
+                matches!(
+                    status.judge(it, &demand, has_certificate),
+                    Ok(()) | Err(EdgeFault::Unprobed)
+                )
+            })
+        };
+        if (service == Service::Https || !needs.is_empty()) && ranked.iter().any(is_able) {
+            ranked.retain(is_able);
+        }
+    }
+
+    /// Finds the edges for a viewer of `site`, or of one that is gone.
+    pub(super) fn lead(
+        &self,
+        viewer: IpAddr,
+        site: Option<&Distribution>,
+        family: Family,
+    ) -> Guided {
+        let class = site.map_or(PriceClass::All, |it| it.price_class);
         let (fleet, known) = (self.learned.fleet.load_full(), self.learned.known.load());
         let network = Network::of(viewer);
         let found = self.atlas.place(viewer);
         let about =
             Viewer { network, place: found.map(|(place, _)| place), known: known.of(network) };
         let mut ranked = fleet.rank(class, family, about);
-        let needs = Vec::from_iter(site.needs());
-        let mesh = self.neighbours.mesh();
-        let is_able = |it: &Ranked| mesh.can_serve(&fleet.edges[it.edge].name, &needs);
-        if ranked.iter().any(is_able) {
-            ranked.retain(is_able);
-        }
+        site.into_iter().for_each(|site| self.retain_able(&mut ranked, &fleet, site, family));
         let minute = Machine.now().since(model::Moment::START).as_secs() / 60;
         let last = self.last.told(network, class, minute);
         let choice = fleet.choose(&ranked, about, last, rand::random());
@@ -187,14 +231,14 @@ impl Guide {
         distribution: &DistributionName,
     ) -> Result<Route, String> {
         self.refresh();
-        let state = self.follow.replica.state();
+        let state = self.mesh.state();
         let found = state.distribution(distribution);
         let found = found.ok_or_else(|| format!("no site is called {distribution}"))?;
         let Distribution { price_class, .. } = **found;
         let family = if viewer.to_canonical().is_ipv4() { Family::V4 } else { Family::V6 };
-        let mut guided = self.lead(viewer, found, family);
+        let mut guided = self.lead(viewer, Some(found), family);
         if guided.ranked.is_empty() && family == Family::V6 {
-            guided = self.lead(viewer, found, Family::V4);
+            guided = self.lead(viewer, Some(found), Family::V4);
         }
         let stop = |one: &Ranked| stop(&guided, one, price_class);
         Ok(Route {
@@ -207,7 +251,7 @@ impl Guide {
     /// The addresses of the name server with this number. Nodes take turns, so that each of several
     /// names leads to another one, and all of them to nodes that live.
     pub(super) fn name_server(&self, number: usize, of: usize) -> Vec<IpAddr> {
-        let facts = self.gossip.facts();
+        let facts = self.mesh.facts();
         let servers: Vec<_> =
             facts.values().filter(|(said, _)| !said.name_server.is_empty()).collect();
         let alive: Vec<_> = servers.iter().filter(|(_, is_alive)| *is_alive).copied().collect();
@@ -218,20 +262,22 @@ impl Guide {
     }
 }
 
-/// Whether most of the nodes that watch an edge say that viewers do not reach it.
-fn is_cut_off<'a>(
-    edge: &Member,
-    mesh: &Mesh,
-    said: impl Fn(&NodeName) -> Option<&'a Facts>,
-) -> bool {
-    let mark = Sight::mark(&edge.name);
-    let alive = mesh.view.members().iter().filter(|member| mesh.lives(&member.name));
-    let watchers = watchers(edge, alive);
-    is_unreached(
-        watchers
-            .into_iter()
-            .map(|name| said(name).is_none_or(|facts| !facts.unreached.contains(&mark))),
-    )
+/// The addresses of each edge that are healthy, or not yet probed while none is known to be.
+fn usable_addresses(state: &State, edges: &[EdgeStatus]) -> Vec<Vec<IpAddr>> {
+    let mut all = edges.iter().flat_map(|it| &it.addresses);
+    let allows_private =
+        state.dns_providers().any(|it| it.private_addresses) || !all.any(|it| is_public(it.ip));
+    let demand = Demand::of(Service::Http, allows_private);
+    let with_verdict = |verdict| {
+        let own = |edge: &EdgeStatus| {
+            let own =
+                edge.addresses.iter().filter(|it| edge.judge(it, &demand, Some(true)) == verdict);
+            Vec::from_iter(own.map(|it| it.ip))
+        };
+        Vec::from_iter(edges.iter().map(own))
+    };
+    let healthy = with_verdict(Ok(()));
+    if healthy.iter().all(Vec::is_empty) { with_verdict(Err(EdgeFault::Unprobed)) } else { healthy }
 }
 
 fn stop(guided: &Guided, one: &Ranked, class: PriceClass) -> Stop {

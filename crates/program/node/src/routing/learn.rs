@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dns_records::Mesh;
 use follow::nodes::Nodes;
 use futures_util::{StreamExt, stream};
 use model::{Network, NodeName, Tier};
@@ -42,13 +43,15 @@ pub(crate) async fn keep(guide: Arc<Guide>, nodes: Arc<dyn Nodes>) {
     let mut asked = Asked::new();
     tokio::time::sleep(FIRST).await;
     loop {
-        learn(&guide, &*nodes, &mut asked).await;
+        if guide.mesh.is_name_server() {
+            learn(&guide, &*nodes, &mut asked).await;
+        }
         tokio::time::sleep(EVERY).await;
     }
 }
 
 async fn learn(guide: &Guide, nodes: &dyn Nodes, asked: &mut Asked) {
-    let peers = guide.follow.members.peers();
+    let peers = guide.mesh.follow.members.peers();
     let edges = peers.into_iter().filter(|peer| peer.alive && peer.tiers.contains(Tier::Edge));
     let edges: Vec<NodeName> = edges.map(|peer| peer.name).collect();
     let before = asked.clone();
@@ -93,7 +96,7 @@ fn take_in(
         *state = State { round, times: if is_all { 0 } else { state.times + 1 }, has_paths };
     }
     let members: Vec<EdgeId> = {
-        let state = guide.follow.replica.state();
+        let state = guide.mesh.state();
         numbers.edges.retain(|name, _| state.member(name).is_some());
         numbers.edges.values().copied().collect()
     };

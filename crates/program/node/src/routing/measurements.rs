@@ -1,6 +1,5 @@
 //! What this node measures for those who route viewers: how far they are, and how busy it is.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +16,7 @@ use wire::gossip::{Facts, Front, Strain};
 use wire::routing::Distances;
 
 use crate::config::Config;
+use crate::serving::countries::Atlas;
 use crate::serving::journal::Journal;
 
 /// How often viewers' connections are looked at.
@@ -29,6 +29,7 @@ const STEP: f32 = 2.0;
 pub(crate) struct Measurements {
     front: Option<Front>,
     name_server: Vec<IpAddr>,
+    atlas: Arc<Atlas>,
     inside: Mutex<Inside>,
 }
 
@@ -39,13 +40,11 @@ struct Inside {
     /// Whether BIRD has told any way.
     has_paths: bool,
     strain: Strain,
-    edges: BTreeMap<NodeName, f32>,
-    unreached: Vec<u32>,
 }
 
 impl Measurements {
     /// Nothing yet, for the node `me`.
-    pub(crate) fn of(config: &Config, me: &Member) -> Measurements {
+    pub(crate) fn of(config: &Config, me: &Member, atlas: &Arc<Atlas>) -> Measurements {
         let settings = &config.routing;
         let addresses = super::addresses::of_edge(config, me);
         let round = (Machine.since_1970().as_secs() / EVERY.as_secs()) as u32;
@@ -56,6 +55,7 @@ impl Measurements {
             name_server: config.dns.as_ref().map_or(Vec::new(), |dns| {
                 super::addresses::of_name_server(config, me, dns.listen.ip())
             }),
+            atlas: atlas.clone(),
             inside: Mutex::new(Inside {
                 samples: Samples::since_round(round),
                 ..Inside::default()
@@ -65,15 +65,27 @@ impl Measurements {
 
     /// Adds what others must know to what this node publishes.
     pub(crate) fn publish(&self, facts: &mut Facts) {
-        let inside = self.lock();
         facts.front = self.front.clone();
+        if let Some(front) = facts.front.as_mut().filter(|it| it.place.is_none()) {
+            front.place =
+                front.addresses.iter().find_map(|it| Some(self.atlas.place(*it)?.0.tenths()));
+        }
         facts.name_server = self.name_server.clone();
-        facts.strain = inside.strain;
-        facts.unreached = inside.unreached.clone();
+        facts.strain = self.lock().strain;
     }
 
-    /// What is news since a round.
-    pub(crate) fn distances(&self, since: u32, paths: Vec<Network>) -> Distances {
+    /// The addresses at which viewers reach this node.
+    pub(crate) fn addresses(&self) -> &[IpAddr] {
+        self.front.as_ref().map_or(&[], |it| &it.addresses)
+    }
+
+    /// What is news since a round, with the RTTs to other `edges`.
+    pub(crate) fn distances(
+        &self,
+        since: u32,
+        paths: Vec<Network>,
+        edges: Vec<(NodeName, f32)>,
+    ) -> Distances {
         let mut inside = self.lock();
         inside.paths.want(paths);
         let (round, networks) = inside.samples.since(since);
@@ -84,7 +96,6 @@ impl Measurements {
             (network, distance.through(inside.paths.hops_to(network)))
         };
         let networks = sort::distinct(news).into_iter().map(distance).collect();
-        let edges = inside.edges.iter().map(|(name, rtt)| (name.clone(), *rtt)).collect();
         Distances { round, networks, edges, has_paths: inside.has_paths }
     }
 
@@ -102,24 +113,6 @@ impl Measurements {
         let round = inside.samples.round();
         inside.paths.note(network, hops, round);
         inside.has_paths |= hops > 0;
-    }
-
-    /// Notes how far an edge is.
-    pub(super) fn note_edge(&self, name: &NodeName, rtt_ms: f32) {
-        let mut inside = self.lock();
-        let known = inside.edges.entry(name.clone()).or_insert(rtt_ms);
-        *known += (rtt_ms - *known) / 4.0;
-    }
-
-    /// Notes which edges viewers would not reach, and forgets those that have left.
-    pub(super) fn note_edges(
-        &self,
-        unreached: Vec<u32>,
-        mut is_member: impl FnMut(&NodeName) -> bool,
-    ) {
-        let mut inside = self.lock();
-        inside.unreached = unreached;
-        inside.edges.retain(|name, _| is_member(name));
     }
 
     fn lock(&self) -> MutexGuard<'_, Inside> {

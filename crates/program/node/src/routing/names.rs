@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use control::State;
 use dns::{Sites, Told, Wanted};
+use dns_records::Mesh;
 use model::{Certificate, Distribution, Host};
 use placement::routing::Family;
 use wire::gossip::Facts;
@@ -22,29 +23,55 @@ pub(crate) struct Names {
 
 impl Sites for Names {
     fn find(&self, name: &str, wanted: Wanted, viewer: IpAddr) -> Option<Told> {
-        let state = self.guide.follow.replica.state();
+        let state = self.guide.mesh.follow.replica.state();
         let host = Host::parse(name).ok()?;
         // What stands for every host is no reason to say that this one exists.
         let found = state.alias_for(&host).filter(|(alias, _)| alias.as_str() != "*");
         let Some((_, distribution)) = found else {
             return state.has_alias_below(name).then(Told::default);
         };
-        let family = match wanted {
-            Wanted::Ipv4 => Family::V4,
-            Wanted::Ipv6 => Family::V6,
-            Wanted::Protocols => return Some(self.https(&state, distribution, &host)),
-            Wanted::Nothing => return Some(Told::default()),
-        };
-        let guided = self.guide.lead(viewer, distribution, family);
-        let chosen = guided.choice.into_iter();
-        let chosen = chosen.flat_map(|choice| std::iter::once(choice.first).chain(choice.second));
-        let addresses = chosen.flat_map(|at| guided.fleet.edges[at].addresses_in(family));
-        Some(Told { addresses: addresses.collect(), scope: guided.scope, ..Told::default() })
+        match wanted {
+            Wanted::Protocols => Some(self.https(&state, distribution, &host)),
+            _ => Some(addresses(&self.guide, Some(distribution), wanted, viewer)),
+        }
     }
 
     fn name_server(&self, number: usize) -> Vec<IpAddr> {
         self.guide.name_server(number, self.name_servers)
     }
+}
+
+/// The names in a delegated zone. Each one directly below it leads to edges, since a CNAME outlasts its
+/// site.
+pub(crate) struct DelegatedNames {
+    pub(crate) guide: Arc<Guide>,
+    pub(crate) zone: model::Zone,
+}
+
+impl Sites for DelegatedNames {
+    fn find(&self, name: &str, wanted: Wanted, viewer: IpAddr) -> Option<Told> {
+        let site = self.zone.distribution_at(&Host::parse(name).ok()?)?;
+        let state = self.guide.mesh.follow.replica.state();
+        Some(addresses(&self.guide, state.distribution(&site).map(Arc::as_ref), wanted, viewer))
+    }
+
+    /// Their names are in the parent zone.
+    fn name_server(&self, _: usize) -> Vec<IpAddr> {
+        Vec::new()
+    }
+}
+
+fn addresses(guide: &Guide, site: Option<&Distribution>, wanted: Wanted, viewer: IpAddr) -> Told {
+    let family = match wanted {
+        Wanted::Ipv4 => Family::V4,
+        Wanted::Ipv6 => Family::V6,
+        Wanted::Protocols | Wanted::Nothing => return Told::default(),
+    };
+    let guided = guide.lead(viewer, site, family);
+    let chosen = guided.choice.into_iter();
+    let chosen = chosen.flat_map(|choice| std::iter::once(choice.first).chain(choice.second));
+    let addresses = chosen.flat_map(|at| guided.fleet.edges[at].addresses_in(family));
+    Told { addresses: addresses.collect(), scope: guided.scope, ..Told::default() }
 }
 
 impl Names {
@@ -58,7 +85,7 @@ impl Names {
         let certificates = state.certificates().map(|(_, held)| &*held.certificate);
         let is_secured = distribution.viewer_certificate.is_some()
             && are_covered(aliases.iter().chain([host]).collect(), certificates);
-        let facts = self.guide.gossip.facts();
+        let facts = self.guide.mesh.facts();
         let alive = facts.values().filter(|(_, is_alive)| *is_alive).map(|(said, _)| said);
         let Some(port) = common_port(alive).filter(|_| is_secured) else { return Told::default() };
         let version = distribution.http_version.unwrap_or_default();

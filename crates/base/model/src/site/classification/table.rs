@@ -56,6 +56,7 @@ classify! {
     purging:                Keyed,                AtOnce, Blind(Operations),  Allowed;
     viewer_certificate:     Shared,               AtOnce, Blind(Connections), Allowed;
     dns:                    Shared,               AtOnce, Blind(Connections), Denied;
+    dns_regions:            Shared,               AtOnce, Blind(Connections), Allowed;
     http_version:           Shared,               AtOnce, Blind(Connections), Allowed;
     price_class:            Shared,               AtOnce, Blind(Connections), Allowed;
     cache_share:            Shared,               AtOnce, Blind(Operations),  Denied;

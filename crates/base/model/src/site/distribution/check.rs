@@ -121,6 +121,9 @@ pub(super) fn new(given: &Distribution) -> Result<(), Misfit> {
     if given.dns.is_some() && given.dns_domains().next().is_none() {
         return misfit("dns", "has no effect without a domain such as shop.example: set domains");
     }
+    if given.dns.is_none() && !given.dns_regions.is_empty() {
+        return misfit("dns_regions", "has no effect without `dns`: name a [[dns_provider]]");
+    }
     match given.origins.iter().position(|origin| origin.http_port == 0) {
         Some(at) => {
             misfit(format!("origins[{at}].http_port"), "expected a port from 1 to 65535, found 0")

@@ -133,6 +133,7 @@ fn elaborate() -> Value {
     written["nextjs_images"] = json!(false);
     written["signature_in_path"] = json!(true);
     written["dns"] = json!("main");
+    written["dns_regions"] = json!(["eu"]);
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([
         { "max_ttl_seconds": 1, "redirect_target": true },

@@ -87,3 +87,37 @@ fn only_domains_without_a_site_are_forgotten() {
     let has = |host| log.state.dns_name(&Host::parse(host).unwrap()).is_some();
     assert_eq!(["shop.test", "old0.test", "old1.test"].map(has), [true, false, true]);
 }
+
+fn delegating(name: &str, zone: &str) -> Change {
+    let keys =
+        json!({ "name": name, "kind": "program", "name_servers": ["ns.test"], "delegate": zone });
+    Change::put(document(Kind::DnsProvider, keys))
+}
+
+#[test]
+fn a_delegation_outlasts_its_key_until_the_leader_ends_it() {
+    let mut log = with_shop();
+    let zone = |log: &Log| log.state.delegation().map(|it| it.zone.name.to_string());
+    let end = |zone| Command::DnsUpdate(dns::Update::EndDelegation(Host::parse(zone).unwrap()));
+    log.apply(vec![delegating("main", "cdn.shop.test")]).unwrap();
+    log.apply(vec![delegating("main", "next.shop.test")]).unwrap();
+    assert_eq!(zone(&log).unwrap(), "cdn.shop.test");
+    log.say(end("cdn.shop.test")).unwrap();
+    log.apply(vec![provider()]).unwrap();
+    assert_eq!(zone(&log).unwrap(), "next.shop.test");
+    log.say(end("next.shop.test")).unwrap();
+    assert_eq!(zone(&log), None);
+}
+
+#[test]
+fn a_delegation_hides_no_domain_and_keeps_its_provider() {
+    let mut log = with_shop();
+    assert!(log.apply(vec![delegating("main", "www.shop.test")]).is_err());
+    log.apply(vec![delegating("main", "cdn.shop.test")]).unwrap();
+    assert!(log.apply(vec![delegating("second", "other.shop.test")]).is_err());
+    for hidden in ["img.cdn.shop.test", "ns1-cdn.shop.test"] {
+        assert!(log.apply(vec![shop(json!([hidden]), "main".into())]).is_err(), "{hidden}");
+    }
+    let deleted = Change::delete(provider().key());
+    assert!(log.apply(vec![shop(json!(["shop.test"]), Value::Null), deleted]).is_err());
+}

@@ -243,6 +243,40 @@ fn dns_providers_and_their_records_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn a_delegation_and_details_of_records_are_read_and_written_as_they_were() {
+    use crate::dns::{self, ManagedName, Update};
+    let host = |name| model::Host::parse(name).unwrap();
+    let mut site = plain();
+    site["aliases"] = json!(["www.delegated.example"]);
+    site["dns"] = "main".into();
+    site["dns_regions"] = json!(["eu"]);
+    let provider = json!({
+        "name": "main", "kind": "program", "name_servers": ["ns.example"],
+        "delegate": "cdn.delegated.example",
+    });
+    let documents = [document(Kind::DnsProvider, provider), document(Kind::Distribution, site)];
+    let zone = host("cdn.delegated.example");
+    let own = vec![model::dns::DnsRecord::new(model::dns::RecordType::Ns, "ns.example", 3_600)];
+    let name = Some(ManagedName { own, ..ManagedName::new("main".parse().unwrap()) });
+    let known = model::LogPosition::ZERO;
+    let details = [("ns.example".to_owned(), r#"{"comment":"old"}"#.to_owned())].into();
+    let commands = vec![
+        envelope(981, documents.map(Change::put).into()),
+        signed(
+            982,
+            Command::Dns(dns::Change { host: zone.clone(), known, name, is_by_operator: false }),
+        ),
+        signed(983, Command::DnsUpdate(Update::KeepDetails(zone, details))),
+        signed(984, Command::DnsUpdate(Update::Agree(vec![host("www.delegated.example")]))),
+        signed(985, Command::DnsUpdate(Update::EndDelegation(host("other.delegated.example")))),
+    ];
+    check("delegation-1", &commands);
+    let state = state([all_commands(), commands].concat(), fingerprint);
+    assert_eq!(state.delegation().unwrap().agreed.len(), 1);
+    check("delegation-1-snapshot", &state);
+}
+
+#[test]
 fn digests_of_keys_and_countries_are_read_and_written_as_they_were() {
     let mut site = plain();
     site["signature_in_path"] = true.into();

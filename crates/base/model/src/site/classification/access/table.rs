@@ -45,6 +45,7 @@ classify! {
     purging:                      NO,       NONE;
     viewer_certificate:           NO,       NONE;
     dns:                          NO,       NONE;
+    dns_regions:                  NO,       NONE;
     http_version:                 NO,       NONE;
     price_class:                  NO,       NONE;
     cache_share:                  NO,       NONE;

@@ -66,6 +66,7 @@ rows! {
     purging:                      Keep;
     viewer_certificate:           Keep;
     dns:                          Keep;
+    dns_regions:                  Keep;
     http_version:                 Keep;
     price_class:                  Keep;
     cache_share:                  Keep;

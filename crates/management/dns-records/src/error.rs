@@ -3,7 +3,7 @@
 /// Characters of a provider's message that an error quotes.
 const MESSAGE_CHARS_MAX: usize = 300;
 
-/// Why records were not read or written.
+/// Why a provider has not read or written records.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// No voter has given it to this node.
@@ -41,9 +41,32 @@ pub enum Error {
     Malformed(&'static str),
 }
 
+/// Why a task of a domain has failed.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum SyncError {
+    #[error(transparent)]
+    Provider(#[from] Error),
+    #[error("the log takes no entry, so nothing is written: {0}")]
+    Log(String),
+    #[error(
+        "it has accepted the change, and still has other records: see its log. A name with records \
+         of other types, such as TXT, cannot be a CNAME"
+    )]
+    NotApplied,
+    #[error(
+        "{0} has only the addresses of a wildcard, and any record below it would end that: first \
+         give {0} records of its own, or add it to the domains of a site with `dns`"
+    )]
+    WouldHide(String),
+    #[error("it is in use, since it has {0}: choose another name for `delegate`, or delete them")]
+    InUse(String),
+    #[error("the records are not the mesh's own")]
+    Foreign,
+}
+
 impl Error {
     /// A refusal with the provider's own words, on one line.
-    pub(crate) fn refused(message: &str) -> Error {
+    pub fn refused(message: &str) -> Error {
         let words = Vec::from_iter(message.split(|it: char| it.is_whitespace() || it.is_control()));
         let line = Vec::from_iter(words.into_iter().filter(|it| !it.is_empty())).join(" ");
         Error::Refused(line.chars().take(MESSAGE_CHARS_MAX).collect())
