@@ -24,7 +24,8 @@ network and disks are simulated, and everything follows from one seed.
   sim --bandwidth           measures the traffic between nodes, in meshes of 9 to 450 nodes, as
                             Markdown; with --nodes N, only in the mesh of N nodes
   sim --routing             leads viewers to edges for some hours, and checks that the load comes to
-                            rest; --seeds changes the number of seeds (5)
+                            rest; then keeps records at a DNS provider while edges, leaders and the
+                            provider fail; --seeds changes the number of seeds (5)
 
   --level L                 l1 (default): few nodes, half a minute, the real Raft and gossip;
                             l0: many nodes, a quarter of an hour, simple models of both

@@ -43,6 +43,7 @@ mod situations;
 mod tree;
 mod bandwidth;
 mod routing;
+mod records;
 mod replacement;
 
 use std::sync::Arc;
@@ -55,6 +56,7 @@ pub use history::management::ManagementTally;
 pub use history::staged::RolloutTally;
 pub use mutants::Mutant;
 pub use network::{Flow, Traffic, Volume};
+pub use records::{RecordsMutant, keep_records};
 pub use replacement::{Replaced, replace_a_tenth};
 pub use routing::{Guidance, Misled, guide};
 pub use scenario::{Level, Profile};

@@ -188,7 +188,12 @@ fn routing(out: &mut impl Write, seeds: u64) -> io::Result<ExitCode> {
         let found = found.map_or("not noticed".to_owned(), |seed| format!("noticed, seed {seed}"));
         writeln!(out, "{misled:?}: {found}")?;
     }
-    Ok(exit(good, seeds as usize + Misled::ALL.len()))
+    for seed in 1..=seeds {
+        let violation = sim::keep_records(seed, None).err();
+        good += usize::from(violation.is_none());
+        writeln!(out, "records, seed {seed}: {}", violation.as_deref().unwrap_or("good"))?;
+    }
+    Ok(exit(good, 2 * seeds as usize + Misled::ALL.len()))
 }
 
 /// How long each mesh is measured at rest and during purges: the second time is for the largest.
