@@ -5,7 +5,7 @@ use super::*;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/anycast.sh");
 const BIRD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster/bird/edge.conf");
 /// What may happen, and the milliseconds until the route must be gone. They are twice what
-/// docs/guides/routing.md says, since other tests run meanwhile.
+/// docs/guides/dns.md says, since other tests run meanwhile.
 const LIMITS: [(&str, u64); 4] =
     [("killed", 1_000), ("frozen", 3_000), ("all-frozen", 8_000), ("silent", 2_000)];
 
