@@ -13,7 +13,7 @@ SUITES = {
     "upgrade": r"shoal/tests cluster::releases::upgrade::",
     "applications": r"shoal/tests apps::(?!differential::)|testbed/smoke continents::wordpress_",
     "clients": r"shoal/tests clients::",
-    "deployments": r"testbed/(deployments |smoke continents::(relayed|launch)_)"
+    "deployments": r"testbed/(deployments |smoke continents::(relayed|launch|nearest)_)"
     r"|shoal/tests (cluster::file_systems|service)::",
     "chaos": r"testbed/smoke (chaos_|continents::chaos_|a_failing_run_|a_mesh_of_containers_)",
     "changes": r"shoal/tests offload::changes_|sim/promises origin_does_not_notice_",
