@@ -28,7 +28,7 @@ OUTAGE_SECONDS = 60
 COUNTRIES = "0.0.0.0/0,DE\n127.0.0.0/8,FR\n"
 
 
-class Mesh:
+class LaunchSite:
     def __init__(self, testbed, state):
         self.testbed = [testbed, "--state", state]
         scene = json.loads(Path(state, "scene.json").read_text())
@@ -117,7 +117,7 @@ def newest_live_segment(text):
 
 
 def main(testbed, state):
-    mesh = Mesh(testbed, state)
+    mesh = LaunchSite(testbed, state)
     bucket = studio.Bucket(f"{mesh.origin}:28003")
     segments = studio.publish_title(bucket, TITLE.parent)
     studio.broadcast(bucket, LIVE)
