@@ -4,6 +4,7 @@
 //! way round, and it begins only when no resolver can have a CNAME into the zone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -113,7 +114,7 @@ impl Delegator {
         let (survey, notes) = survey(edges, Demand { needs: &[Need::Countries], ..demand }, None);
         let all_present = present.iter().flatten().copied().collect();
         let selected = self.selector.select(account.now(), &all_present, &survey);
-        let machines = machines(edges, selected.as_ref().unwrap_or(&BTreeSet::new()));
+        let machines = machines(edges, &present, selected.clone().unwrap_or_default());
         let lack = lack(edges, machines.len(), &notes);
         let is_delegated = is_delegated(zone);
         let may_start = matches!(zone.status().error(), None | Some(SyncError::Foreign));
@@ -226,14 +227,21 @@ fn lack(edges: &[EdgeStatus], machines: usize, notes: &[String]) -> Option<Lack>
     (machines < MACHINES_MIN).then_some(Lack::Port(first))
 }
 
-/// The edges with `selected` addresses. Those behind one address count as one.
-fn machines(edges: &[EdgeStatus], selected: &BTreeSet<std::net::IpAddr>) -> Vec<NameServer> {
-    let mut left = selected.clone();
-    let machines = edges.iter().map(|edge| NameServer {
-        node: edge.name.clone(),
-        region: edge.region.clone(),
-        addresses: edge.addresses.iter().filter_map(|it| left.take(&it.ip)).collect(),
+/// The machines with `selected` addresses. Edges behind one address count as one. An edge that restarts
+/// publishes no address for a moment, so the `present` records stand for it.
+fn machines(
+    edges: &[EdgeStatus],
+    present: &[BTreeSet<IpAddr>],
+    mut selected: BTreeSet<IpAddr>,
+) -> Vec<NameServer> {
+    let known = edges.iter().map(|it| {
+        (Some(it.region.clone()), BTreeSet::from_iter(it.addresses.iter().map(|it| it.ip)))
     });
+    let machines =
+        known.chain(present.iter().map(|it| (None, it.clone()))).map(|(region, mut addresses)| {
+            addresses.retain(|it| selected.remove(it));
+            NameServer { region, addresses }
+        });
     machines.filter(|it| !it.addresses.is_empty()).collect()
 }
 

@@ -156,9 +156,6 @@ async fn decide(
     wanted: Option<&[DnsRecord]>,
 ) -> Result<Option<Write>, SyncError> {
     let found = listing.records();
-    if domain.purpose == Purpose::Delegation && wanted.is_none_or(|it| !it.is_empty()) {
-        ensure_unused(&listing)?;
-    }
     let Some(target) = wanted else { return Ok(None) };
     let ttl = Some(domain.ttl_of(target));
     // A provider may have its own idea of the TTL.
@@ -204,6 +201,12 @@ pub(crate) async fn read_own(
     let provider = &account.settings.name;
     let own = |(entry, listing): (ManagedName, Result<Listing, Error>)| {
         let listing = listing?;
+        if listing.set.purpose == Purpose::Delegation
+            && entry.written_ttl.is_none()
+            && entry.pending.is_empty()
+        {
+            ensure_unused(&listing)?;
+        }
         match entry.owns(provider, &listing.records()) {
             true => Ok((ManagedName { provider: provider.clone(), ..entry }, listing)),
             false => Err(SyncError::Foreign),

@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use model::{NodeName, Region};
+use model::Region;
 
 /// An edge whose name server can be reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NameServer {
-    /// Its name.
-    pub node: NodeName,
-    /// Its region.
-    pub region: Region,
+    /// Its region, if that is known.
+    pub region: Option<Region>,
     /// The addresses at which it answers.
     pub addresses: BTreeSet<IpAddr>,
 }
@@ -32,7 +30,7 @@ pub fn assign_names<'a>(
     for name in 0..present.len() {
         let cost = |server: &&NameServer| {
             let others = || chosen.iter().flatten();
-            let names = others().filter(|it| it.node == server.node).count();
+            let names = others().filter(|it| **it == *server).count();
             (names, !is_at(server, name), others().filter(|it| it.region == server.region).count())
         };
         chosen[name] = chosen[name].or_else(|| servers.iter().min_by_key(cost));
@@ -48,12 +46,12 @@ mod tests {
     fn assigned(present: &str, alive: &str) -> String {
         let addresses = |it: u8| BTreeSet::from([IpAddr::from([192, 0, 2, it])]);
         let servers = Vec::from_iter(alive.bytes().map(|it| NameServer {
-            node: format!("n{}", it as char).parse().unwrap(),
-            region: format!("r{}", it.max(b'3')).parse().unwrap(),
+            region: format!("r{}", it.max(b'3')).parse().ok(),
             addresses: addresses(it),
         }));
         let present = Vec::from_iter(present.bytes().map(addresses));
-        assign_names(&present, &servers).iter().map(|it| &it.node.as_str()[1..]).collect()
+        let digit = |it: &NameServer| alive.chars().nth(servers.iter().position(|one| one == it)?);
+        assign_names(&present, &servers).into_iter().flat_map(digit).collect()
     }
 
     #[test]
