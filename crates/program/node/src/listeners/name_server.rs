@@ -11,7 +11,10 @@ use dns::Server;
 use dns_records::Mesh;
 use follow::nodes::Nodes;
 use follow::{Follow, join_all};
+use futures_util::future::join3;
+use machine::Machine;
 use pki::commit::commit;
+use tokio::net::lookup_host;
 use tokio::time::sleep;
 
 use crate::config::{Config, DnsSettings};
@@ -22,6 +25,8 @@ use crate::services::Services;
 
 /// The pause before the zone is put into the log again, or a port is tried again.
 const AGAIN: Duration = Duration::from_secs(2);
+/// By then, the other services of a machine have started.
+const BOOT_TIME: Duration = Duration::from_secs(120);
 /// How often the log is checked for a delegation.
 const POLL: Duration = Duration::from_secs(1);
 
@@ -85,9 +90,11 @@ pub(crate) async fn serve_delegated(routing: Routing, nodes: Arc<dyn Nodes>) {
         let served =
             routing.measurements.addresses().iter().map(|it| serve_at(*it, &delegation, &routing));
         let guide = &routing.guide;
+        let learning = learn::keep(guide.clone(), nodes.clone());
+        let serving = join3(guide::keep(guide.clone()), learning, join_all(served));
         tokio::select! {
             () = ended => {}
-            _ = async { tokio::join!(guide::keep(guide.clone()), learn::keep(guide.clone(), nodes.clone()), join_all(served)) } => {}
+            _ = serving => {}
         }
     }
 }
@@ -101,21 +108,41 @@ async fn serve_at(advertised: IpAddr, delegation: &Delegation, routing: &Routing
     while routing.guide.learned.fleet.load().edges.iter().all(|it| it.addresses.is_empty()) {
         sleep(POLL / 4).await;
     }
-    let mut has_warned = false;
-    let server = loop {
-        match open_behind((advertised, dns::PORT).into()).await {
-            Ok(server) => break server,
-            Err(error) if !std::mem::replace(&mut has_warned, true) => {
-                tracing::warn!(
-                    "this edge is no name server for {name} until it gets the port: {error:#}"
-                );
-            }
-            Err(_) => {}
+    let server = match take_port((advertised, dns::PORT).into(), delegation, routing).await {
+        Ok(server) => server,
+        Err(error) => {
+            let remedy = "to make it one, free the port and restart the node";
+            return tracing::warn!("this edge is no name server for {name}: {error:#}; {remedy}");
         }
-        sleep(AGAIN).await;
     };
     let names = DelegatedNames { guide: routing.guide.clone(), zone: delegation.zone.clone() };
     server.serve(zone, Arc::new(names), routing.queries.clone()).await;
+}
+
+/// Another name server on this machine must find its port free whenever it starts. So an edge tries
+/// only once, and not right after the boot, unless resolvers are already sent to it.
+async fn take_port(
+    address: SocketAddr,
+    delegation: &Delegation,
+    routing: &Routing,
+) -> anyhow::Result<Server> {
+    let is_listed = || routing.port.state().is_name_server(&[address.ip()]);
+    while !is_listed() && Machine.now().since_start() < BOOT_TIME {
+        sleep(POLL).await;
+    }
+    let state = routing.port.state();
+    let provider = state.dns_providers().filter(|it| it.name == delegation.provider);
+    for server in Vec::from_iter(provider.flat_map(|it| it.server.iter().chain(&it.name_servers))) {
+        let server = if server.contains(':') { server } else { &format!("{server}:{}", dns::PORT) };
+        let is_here = lookup_host(server).await.into_iter().flatten().any(|it| it == address);
+        anyhow::ensure!(!is_here, "{address} is the provider's name server");
+    }
+    loop {
+        match open_behind(address).await {
+            Err(_) if is_listed() => sleep(AGAIN).await,
+            opened => return opened,
+        }
+    }
 }
 
 /// Behind a NAT, the machine's own address is that of the route to the public one.
