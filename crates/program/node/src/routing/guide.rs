@@ -16,6 +16,7 @@ use placement::routing::{
     Apart, Choice, Condition, Demand, Edge, EdgeFault, EdgeId, EdgeStatus, Family, Fleet, Here,
     Known, Last, Place, Ranked, Service, Viewer,
 };
+use ports::Countries;
 use wire::gossip::Facts;
 use wire::routing::{Route, Stop};
 
@@ -216,7 +217,10 @@ impl Guide {
         if let Some(choice) = choice.filter(|choice| !choice.is_trial) {
             self.last.tell(network, class, minute, fleet.edges[choice.first].id);
         }
-        let is_own = fleet.is_divided() || choice.is_some_and(|choice| choice.is_trial);
+        // An answer for a network that the database lacks must not hold for all others.
+        let is_unknown = found.is_none() && self.atlas.are_known();
+        let is_own =
+            is_unknown || fleet.is_divided() || choice.is_some_and(|choice| choice.is_trial);
         let scope = match is_own {
             true => network.length(),
             false => known.scope(network).max(found.map_or(0, |(_, length)| length)),
