@@ -103,15 +103,17 @@ impl Primary {
         Ok(())
     }
 
-    /// A name without records exists if there are names below it (RFC 8020). Its neighbour shows
-    /// whether a wildcard gives the same empty answer.
+    /// A name without records exists if there are names below it (RFC 8020). Then its answers are
+    /// empty, while its neighbour does not exist or gets those of a wildcard.
     async fn has_children(&self, name: &str) -> bool {
-        let neighbour = format!("_no-{name}");
-        let responses = self.query(&[name, &neighbour].map(|it| (it, rr::RecordType::A))).await;
-        let is_empty = |it: &Message| {
-            it.metadata.response_code == ResponseCode::NoError && it.answers.is_empty()
+        use rr::RecordType::{A, AAAA, CAA, MX, TXT};
+        let is_empty = async |name: &str| {
+            let responses = self.query(&[A, AAAA, MX, TXT, CAA].map(|it| (name, it))).await;
+            responses.iter().flatten().all(|it| {
+                it.metadata.response_code == ResponseCode::NoError && it.answers.is_empty()
+            })
         };
-        matches!(&responses[..], [Ok(own), Ok(other)] if is_empty(own) && !is_empty(other))
+        is_empty(name).await && !is_empty(&format!("_no-{name}")).await
     }
 
     /// The zone `apex`, if `response` has its `SOA`.
@@ -217,12 +219,12 @@ impl Batches for InZone<'_> {
 
 /// No query lists all types of a name (RFC 8482), so the usual other ones are asked for.
 fn read_types(listing: &Listing) -> impl Iterator<Item = rr::RecordType> + use<> {
-    use rr::RecordType::{A, AAAA, CAA, DS, HTTPS, MX, TXT};
+    use rr::RecordType::{A, AAAA, CAA, DS, HTTPS, MX, SOA, TXT};
     let others: &[_] = match listing.set.purpose {
         Purpose::Addresses => &[HTTPS],
         Purpose::Alias => &[HTTPS, TXT, MX, CAA],
         Purpose::Challenges => &[],
-        Purpose::Delegation => &[DS, A, AAAA, TXT, MX],
+        Purpose::Delegation => &[DS, SOA, A, AAAA, TXT, MX],
     };
     served_types(&listing.set).iter().chain(others).copied()
 }

@@ -180,10 +180,10 @@ async fn decide(
 }
 
 /// A delegation hides all records at and below its name, and a `DS` makes resolvers refuse its
-/// unsigned answers.
+/// unsigned answers. With an `SOA`, the name is a zone of the same server.
 fn ensure_unused(listing: &Listing) -> Result<(), SyncError> {
     let is_new = listing.found.is_empty();
-    match listing.other_types.iter().find(|it| is_new || *it == "DS") {
+    match listing.other_types.iter().find(|it| is_new || ["DS", "SOA"].contains(&it.as_str())) {
         Some(kind) => Err(SyncError::InUse(format!("{kind} records"))),
         None if is_new && listing.has_children => {
             Err(SyncError::InUse("names below it".to_owned()))

@@ -47,7 +47,8 @@ impl Session {
             return Err(Error::Invalid(format!("domains: expected at most {DNS_DOMAINS_MAX}")));
         }
         domains.extend(replace.iter().map(|it| it.domain.clone()).chain(delegated));
-        let changes = replace.into_iter().map(|it| self.agreement(it));
+        let inherited = inherited(&state, &replace);
+        let changes = replace.into_iter().map(|it| self.agreement(it, &inherited));
         let changes = changes.collect::<Result<Vec<_>, _>>()?;
         if !alias.is_empty() {
             // Nodes of the last release stop at this command.
@@ -100,18 +101,7 @@ impl Session {
             let trouble = Trouble { detail: reason, ..Trouble::new(format!("dns/{domain}"), what) };
             if site.is_empty() { trouble } else { trouble.of_site(&site) }
         };
-        let state = self.log.state();
-        let orphan = state
-            .delegation()
-            .filter(|zone| state.dns_providers().all(|it| it.name != zone.provider));
-        let orphan = orphan.map(|it| {
-            let what = format!(
-                "the delegation of {} cannot end: apply the [[dns_provider]] {} again, without `delegate`",
-                it.zone.name, it.provider
-            );
-            Trouble::new(format!("dns/{}", it.zone.name), what)
-        });
-        domains.map(trouble).chain(orphan).collect()
+        domains.map(trouble).collect()
     }
 
     /// Gives the voters the credentials of providers that are in the log. Those that miss them get
@@ -142,6 +132,7 @@ impl Session {
     fn agreement(
         &self,
         DomainRecords { domain, records }: DomainRecords,
+        inherited: &[Host],
     ) -> Result<dns::Change, Error> {
         let state = self.log.state();
         let invalid = |why: &str| Error::Invalid(format!("replace: {domain} {why}"));
@@ -155,8 +146,11 @@ impl Session {
         }
         let entry =
             state.dns_name(&domain).cloned().unwrap_or_else(|| ManagedName::new(provider.clone()));
-        let name =
+        let mut name =
             ManagedName { provider: provider.clone(), ..entry.agreed(sort::distinct(records)) };
+        if inherited.contains(&domain) && name.replaced == name.own {
+            name.replaced.clear();
+        }
         Ok(dns::Change {
             host: domain,
             known: name.version,
@@ -205,6 +199,21 @@ impl Session {
         }
         Some(report)
     }
+}
+
+/// The domains whose `shown` records are an earlier mesh's delegation of the same zone, as after a
+/// restore. Putting those back would send viewers to name servers that are gone.
+fn inherited(state: &State, shown: &[DomainRecords]) -> Vec<Host> {
+    let Some(delegation) = state.delegation() else { return Vec::new() };
+    let own = shown.iter().filter(|it| delegation.is_source_of(&it.records));
+    let mut hosts = Vec::from_iter(own.map(|it| it.domain.clone()));
+    let zone = &delegation.zone.name;
+    if hosts.contains(zone)
+        || state.dns_name(zone).is_some_and(|it| delegation.is_source_of(&it.own))
+    {
+        hosts.extend(delegation.name_servers());
+    }
+    hosts
 }
 
 /// The credentials that `changes` have in clear text.

@@ -97,6 +97,14 @@ impl Delegation {
         std::iter::once(self.zone.name.clone()).chain(self.name_servers())
     }
 
+    /// Whether `records` can only be those of an earlier mesh with this zone: its `NS` set, or a CNAME
+    /// into it.
+    pub fn is_source_of(&self, records: &[DnsRecord]) -> bool {
+        let is_own =
+            |value| self.contains(value) || self.name_servers().any(|it| it.as_str() == value);
+        !records.is_empty() && DnsRecord::values(records).all(is_own)
+    }
+
     /// Whether the value of a record is a name in the zone.
     pub fn contains(&self, value: &str) -> bool {
         value.strip_suffix(self.zone.name.as_str()).is_some_and(|it| it.ends_with('.'))

@@ -101,32 +101,27 @@ impl State {
             return;
         };
         if let Some(present) = self.delegation() {
-            if (&present.zone.name, &present.provider) == (&wanted.zone.name, &wanted.provider) {
-                wanted.agreed.clone_from(&present.agreed);
-            } else if self.dns_providers().any(|it| it.name == present.provider) {
+            if (&present.zone.name, &present.provider) != (&wanted.zone.name, &wanted.provider) {
                 return;
             }
+            wanted.agreed.clone_from(&present.agreed);
         }
         self.delegation = Some(Arc::new(wanted));
     }
 
-    pub(super) fn check_delegation(
-        &self,
-        before: &State,
-        changes: &[Change],
-    ) -> Result<(), Refusal> {
+    pub(super) fn check_delegation(&self, changes: &[Change]) -> Result<(), Refusal> {
         if changes.iter().all(|it| ![Kind::DnsProvider, Kind::Distribution].contains(&it.kind())) {
             return Ok(());
         }
         let refuse = |it: &Delegation, problem: String| {
             Err(Refusal::misfit(format!("dns_provider {}: delegate", it.provider), problem))
         };
-        if let Some(had) = before.dns_providers().find_map(|it| Delegation::of(it))
+        if let Some(had) = self.delegation()
             && self.dns_providers().all(|it| it.name != had.provider)
         {
             let problem = "domains may lead into its zone: first remove this key, and wait until \
                 `shoal dns status` shows no delegation";
-            return refuse(&had, problem.to_owned());
+            return refuse(had, problem.to_owned());
         }
         let mut all = self.dns_providers().filter_map(|it| Delegation::of(it));
         let Some(wanted) = all.next() else { return Ok(()) };
@@ -134,8 +129,9 @@ impl State {
             return refuse(&other, format!("{} has it too: a mesh runs one zone", wanted.provider));
         }
         let hosts = Vec::from_iter(wanted.hosts());
-        match self.dns_domains().find(|(it, _)| wanted.contains(it.as_str()) || hosts.contains(it))
-        {
+        let mut domains =
+            self.distributions().flat_map(|site| site.aliases.iter().map(move |it| (it, site)));
+        match domains.find(|(it, _)| wanted.contains(it.as_str()) || hosts.contains(it)) {
             Some((host, site)) => {
                 refuse(&wanted, format!("the site {} uses {host}: choose another name", site.name))
             }

@@ -70,7 +70,7 @@ impl State {
         next.check_records(self, changes)?;
         validate::replace_distributions(&mut next.distributions, changes)?;
         next.check_dns_domains(changes)?;
-        next.check_delegation(self, changes)?;
+        next.check_delegation(changes)?;
         next.begin_delegation();
         next.end_outdated_rollouts(self, by);
         changes.iter().try_for_each(|change| next.index(change, by))?;

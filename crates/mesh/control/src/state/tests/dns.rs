@@ -118,6 +118,8 @@ fn a_delegation_hides_no_domain_and_keeps_its_provider() {
     for hidden in ["img.cdn.shop.test", "ns1-cdn.shop.test"] {
         assert!(log.apply(vec![shop(json!([hidden]), "main".into())]).is_err(), "{hidden}");
     }
+    assert!(log.apply(vec![shop(json!(["cdn.shop.test"]), Value::Null)]).is_err());
+    log.apply(vec![provider()]).unwrap();
     let deleted = Change::delete(provider().key());
     assert!(log.apply(vec![shop(json!(["shop.test"]), Value::Null), deleted]).is_err());
 }
