@@ -8,6 +8,7 @@ import os
 import socket
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from typing import Any
 
@@ -36,7 +37,7 @@ from operating import (
 from route53 import Route53
 from servers import Bind, Knot, Pebble, Primary
 from stand_in import Call, StandIn
-from zone import APEX, Record, ask, resolve, split
+from zone import APEX, NameServer, Record, ask, resolve, split
 
 ZONE = f"cdn.{APEX}"
 TARGET = f"shop.{ZONE}"
@@ -235,7 +236,8 @@ def addresses_stay_without_a_database(mesh: Mesh) -> None:
     Delegator(mesh, Route53(), WWW).assert_addresses_stay("database", *start(mesh))
 
 
-def edge_is_no_name_server_until_port_53_is_free_for_udp_and_tcp(mesh: Mesh) -> None:
+def edge_that_finds_port_53_taken_tries_again_only_after_a_restart(mesh: Mesh) -> None:
+    """The other server may be restarting, and must get its port back."""
     operator = Delegator(mesh, Route53(), WWW)
     first, *others = start(mesh, edges=3)
     operator.import_countries()
@@ -244,7 +246,27 @@ def edge_is_no_name_server_until_port_53_is_free_for_udp_and_tcp(mesh: Mesh) -> 
             taken.enter_context(socket.socket(type=kind)).bind((ip_of(node), 53))
         operator.assert_addresses_stay("port 53", first, *others)
         assert all(node.get("/page", WWW).status == 200 for node in others)
-    operator.wait_for_name_servers(first, *others)
+    restarted, running = others
+    restarted.stop()
+    restarted.start().leased()
+    operator.wait_for_name_servers(first, restarted)
+    assert not is_listening(53, ip_of(running))
+
+
+def edge_leaves_port_53_to_a_name_server_of_the_provider_that_is_down(mesh: Mesh) -> None:
+    provider = Route53()
+    operator = Delegator(mesh, provider, WWW)
+    *others, shared = start(mesh, edges=3)
+    provider.name_server = f"{ip_of(shared)}:53"
+    operator.import_countries()
+    with ThreadPoolExecutor() as threads:
+        # This command waits for that name server.
+        asked = threads.submit(operator.try_apply)
+        eventually("the edge has decided", lambda: "provider's name server" in shared.log())
+        NameServer(provider.served, address=provider.name_server)
+    operator.apply("--replace-records", code_of(asked.result()))
+    operator.wait_for_cnames(WWW)
+    operator.wait_for_name_servers(*others)
 
 
 def name_server_works_behind_a_nat_and_beside_a_stub(mesh: Mesh) -> None:
@@ -297,6 +319,77 @@ def assert_name_in_use_is_not_delegated(mesh: Mesh, provider: Any) -> None:
         operator.wait_for_records(*nodes)
         assert {it for it in provider.records() if it.name != WWW} == old, provider.records()
         operator.undo()
+
+
+def other_zone_and_parent_under_a_wildcard_are_in_use_at_knot(mesh: Mesh) -> None:
+    other_zone, parent = f"other.{APEX}", f"kids.{APEX}"
+    knot = Knot(mesh, other_zone)
+    old = {Record(WILDCARD, "MX", f"10 {APEX}."), Record(f"img.{parent}", "A", OLD_ADDRESS)}
+    knot.add(*old)
+    operator = Delegator(mesh, knot, APEX)
+    start(mesh)
+    operator.import_countries()
+    for operator.zone in (other_zone, parent):
+        ended = operator.try_apply()
+        assert "in use" in output(ended) and "--replace-records" not in output(ended), ended
+        assert {it for it in knot.records() if it.name != APEX} == old, knot.records()
+        operator.undo()
+
+
+def zone_with_a_domain_of_any_site_is_refused(mesh: Mesh) -> None:
+    operator = Delegator(mesh, Route53())
+    operator.site_keys = ""
+    start(mesh, edges=1)
+    for domain in (ZONE, f"images.{ZONE}"):
+        operator.domains = [domain]
+        ended = operator.try_apply()
+        assert ended.returncode == 1 and f"uses {domain}" in output(ended), ended
+
+
+def delegation_of_a_lost_mesh_is_taken_over_and_never_put_back(mesh: Mesh) -> None:
+    """Its name servers are at addresses that somebody else may have by now."""
+    provider = Route53()
+    provider.ttl_seconds = 3
+    lost = [Record(WWW, "CNAME", TARGET, provider.ttl_seconds)]
+    lost += [Record(ZONE, "NS", it, NS_TTL_SECONDS) for it in SERVERS]
+    lost += [Record(it, "A", OLD_ADDRESS, provider.ttl_seconds) for it in SERVERS]
+    provider.add(*lost)
+    operator = Delegator(mesh, provider, WWW)
+    first, second, third = start(mesh, edges=3)
+    operator.import_countries()
+    code = code_of(operator.try_apply())
+    assert provider.records() == set(lost), provider.records()
+    operator.apply("--replace-records", code)
+    operator.wait_for_cnames(WWW)
+    operator.wait_for_name_servers(first, second, third)
+    operator.drain(third)
+    operator.wait_for_name_servers(first, second)
+
+    provider.calls.clear()
+    operator.undo()
+    assert {it.name for it in provider.records()} == {WWW}, provider.records()
+    addresses_back, ns_deleted = provider.writes()[:2]
+    assert ns_deleted.request.at - addresses_back.request.at >= provider.ttl_seconds
+    operator.site_keys = ""
+    operator.apply()
+    assert operator.run("dns", "restore", WWW).returncode != 0
+    assert operator.resolve(WWW) == addresses(first, second)
+
+
+def provider_is_not_deleted_before_its_delegation_has_ended(mesh: Mesh) -> None:
+    provider = Route53()
+    operator = Delegator(mesh, provider, WWW)
+    start(mesh)
+    operator.delegate()
+    provider.denied_names = [ZONE]
+    operator.zone = None
+    operator.site_keys = ""
+    operator.apply()
+    operator.wait_for_reason("not authorized")
+    assert "delegation" in mesh.shoal("delete", "dns-provider", "main", succeeds=False)
+    provider.denied_names = []
+    operator.undo()
+    operator.shoal("delete", "dns-provider", "main")
 
 
 def foreign_delegation_is_replaced_only_with_consent_and_comes_back(mesh: Mesh) -> None:

@@ -105,10 +105,14 @@ name_servers = ["{self.name_server}"]
 class Knot(Primary):
     """Also accepts a key of Knot's `keymgr`."""
 
-    def __init__(self, mesh: Mesh) -> None:
+    def __init__(self, mesh: Mesh, *other_zones: str) -> None:
         super().__init__(mesh, "knot")
         self.keymgr_key = self.new_keymgr_key()
         self.key = self.keymgr_key
+        zones = "".join(
+            f"  - domain: {it}\n    file: {self.directory}/zone\n    acl: keys\n"
+            for it in (APEX, *other_zones)
+        )
         (self.directory / "knot.conf").write_text(f"""
 server:
   listen: {self.name_server.replace(":", "@")}
@@ -130,10 +134,7 @@ acl:
     key: [shoal, bind]
     action: [update, transfer]
 zone:
-  - domain: {APEX}
-    file: {self.directory}/zone
-    acl: keys
-""")
+{zones}""")
         self.start("/usr/sbin/knotd", "--config=knot.conf")
         eventually("Knot serves the zone", lambda: resolve(self.name_server, APEX, "SOA"))
 

@@ -136,15 +136,17 @@ def rrset(record: Record) -> dns.rrset.RRset:
 
 
 class NameServer:
-    """Serves `records()` over TCP and UDP, at a free port of loopback."""
+    """Serves `records()` over TCP and UDP, at `address` or a free port of loopback."""
 
-    def __init__(self, records: Callable[[], list[Record]], apex: str = APEX) -> None:
+    def __init__(
+        self, records: Callable[[], list[Record]], apex: str = APEX, address: str = ""
+    ) -> None:
         self.records = records
         self.apex = apex
         self.queries = 0
         # The clients' addresses, once for each TCP connection.
         self.connections: list[tuple[str, int]] = []
-        self.address = free_address()
+        self.address = address or free_address()
         respond = self.respond
         connections = self.connections
 
