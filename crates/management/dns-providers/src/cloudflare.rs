@@ -33,8 +33,8 @@ const PAGE_RECORDS: usize = 1_000;
 /// The TTL "Auto" as the API has it, and as resolvers get it.
 const AUTO_TTL: u32 = 1;
 const AUTO_TTL_SECONDS: u32 = 300;
-/// What a record has besides its content.
-const DETAILS: [&str; 3] = ["comment", "tags", "settings"];
+/// What a record has besides its content. Its TTL counts if it would be taken for "Auto".
+const DETAILS: [&str; 4] = ["comment", "tags", "settings", "ttl"];
 /// How many seconds the last old record waits for the name servers to have a new one.
 const PROPAGATION_SECONDS: u64 = 20;
 /// The same if it is proxied. Then the answers hide the new records.
@@ -280,10 +280,12 @@ impl Batch {
         let mut batch = Batch::default();
         for Replacement { from, to, details } in replacements {
             let fields = |record: &DnsRecord| {
-                let details =
-                    details.get(&record.value).and_then(|it| serde_json::from_str(it).ok());
+                let details = details
+                    .get(&record.value)
+                    .or(from.details.get(&record.value))
+                    .and_then(|it| serde_json::from_str(it).ok());
                 let mut fields = Value::Object(details.unwrap_or_default());
-                let is_auto = record.ttl_seconds == AUTO_TTL_SECONDS;
+                let is_auto = record.ttl_seconds == AUTO_TTL_SECONDS && fields["ttl"].is_null();
                 fields["ttl"] = if is_auto { AUTO_TTL } else { record.ttl_seconds }.into();
                 fields["proxied"] = (record.mode == RecordMode::Proxied).into();
                 fields
@@ -347,6 +349,7 @@ fn add(listing: &mut Listing, json: &Value) -> Result<(), Error> {
     let value = record.value.clone();
     let is_set = |key: &&str| match &json[*key] {
         Value::Object(settings) => settings.values().any(|it| *it != false),
+        Value::Number(ttl) => ttl.as_u64() == Some(AUTO_TTL_SECONDS.into()),
         Value::Array(tags) => !tags.is_empty(),
         other => other.as_str().is_some_and(|it| !it.is_empty()),
     };
