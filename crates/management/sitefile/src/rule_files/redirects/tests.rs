@@ -68,7 +68,7 @@ fn lines_that_do_not_do_what_they_say_are_named() {
         ("/pong https://a.example/ping", "loop"),
         ("/docs/* /docs/en/:splat", "loop"),
         ("/self /self", "its own URL"),
-        ("https://b.example/a /b", "no alias"),
+        ("https://b.example/a /b", "no domain"),
         ("/x /:splat", ":splat stays"),
         ("http://a.example/tls/* https://a.example/tls/:splat", ""),
         ("/slash /slash/", ""),
