@@ -25,6 +25,11 @@ const UPDATE_BYTES_MAX: usize = 60_000;
 const RECORD_BYTES: usize = 28;
 /// Names in one update that only asks whether they exist.
 const NAMES_MAX: usize = 200;
+/// No query lists all types of a name (RFC 8482), so these are asked for. Addresses come first.
+const USUAL_TYPES: [rr::RecordType; 6] = {
+    use rr::RecordType::{A, AAAA, CAA, HTTPS, MX, TXT};
+    [A, AAAA, HTTPS, TXT, MX, CAA]
+};
 
 pub(crate) struct Primary {
     server: NameServer,
@@ -87,7 +92,10 @@ impl Primary {
         zone: &Zone,
         listings: &mut [Result<Listing, Error>],
     ) -> Result<(), Error> {
-        let has_records = |it: &&mut Listing| !it.found.is_empty() || !it.other_types.is_empty();
+        // Another zone of the server is not in this one, and no wildcard has an `SOA`.
+        let has_records = |it: &&mut Listing| {
+            !(it.other_types.contains("SOA") || it.found.is_empty() && it.other_types.is_empty())
+        };
         for listings in
             Vec::from_iter(listings.iter_mut().flatten().filter(has_records)).chunks_mut(NAMES_MAX)
         {
@@ -105,15 +113,19 @@ impl Primary {
 
     /// A name without records exists if there are names below it (RFC 8020). Then its answers are
     /// empty, while its neighbour does not exist or gets those of a wildcard.
-    async fn has_children(&self, name: &str) -> bool {
-        use rr::RecordType::{A, AAAA, CAA, MX, TXT};
+    async fn has_children(&self, name: &str) -> Result<bool, Error> {
         let is_empty = async |name: &str| {
-            let responses = self.query(&[A, AAAA, MX, TXT, CAA].map(|it| (name, it))).await;
-            responses.iter().flatten().all(|it| {
-                it.metadata.response_code == ResponseCode::NoError && it.answers.is_empty()
+            let responses = self.query(&USUAL_TYPES.map(|it| (name, it))).await;
+            responses.into_iter().try_fold(true, |is_empty, response| {
+                let Message { metadata, answers, .. } = response?;
+                Ok::<_, Error>(
+                    is_empty
+                        && metadata.response_code == ResponseCode::NoError
+                        && answers.is_empty(),
+                )
             })
         };
-        is_empty(name).await && !is_empty(&format!("_no-{name}")).await
+        Ok(is_empty(name).await? && !is_empty(&format!("_no-{name}")).await?)
     }
 
     /// The zone `apex`, if `response` has its `SOA`.
@@ -171,9 +183,15 @@ impl Backend for Primary {
             if let Err(error) = self.drop_synthesized(zone, &mut listings).await {
                 listings.fill(Err(error));
             }
-            for listing in listings.iter_mut().flatten() {
-                if listing.set.purpose == Purpose::Delegation && listing.found.is_empty() {
-                    listing.has_children = self.has_children(&listing.set.name).await;
+            for result in &mut listings {
+                if let Ok(listing) = result
+                    && listing.set.purpose == Purpose::Delegation
+                    && listing.found.is_empty()
+                {
+                    match self.has_children(&listing.set.name).await {
+                        Ok(has_children) => listing.has_children = has_children,
+                        Err(error) => *result = Err(error),
+                    }
                 }
             }
             listings
@@ -217,16 +235,16 @@ impl Batches for InZone<'_> {
     }
 }
 
-/// No query lists all types of a name (RFC 8482), so the usual other ones are asked for.
 fn read_types(listing: &Listing) -> impl Iterator<Item = rr::RecordType> + use<> {
-    use rr::RecordType::{A, AAAA, CAA, DS, HTTPS, MX, SOA, TXT};
     let others: &[_] = match listing.set.purpose {
-        Purpose::Addresses => &[HTTPS],
-        Purpose::Alias => &[HTTPS, TXT, MX, CAA],
+        Purpose::Addresses => &[rr::RecordType::HTTPS],
+        Purpose::Alias => &USUAL_TYPES[2..],
         Purpose::Challenges => &[],
-        Purpose::Delegation => &[DS, SOA, A, AAAA, TXT, MX],
+        Purpose::Delegation => &USUAL_TYPES,
     };
-    served_types(&listing.set).iter().chain(others).copied()
+    let of_zones = [rr::RecordType::DS, rr::RecordType::SOA];
+    let of_zones = (listing.set.purpose == Purpose::Delegation).then_some(of_zones);
+    served_types(&listing.set).iter().chain(others).copied().chain(of_zones.into_iter().flatten())
 }
 
 fn filled(mut listing: Listing, response: &Message) -> Result<Listing, Error> {
