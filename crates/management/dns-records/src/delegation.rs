@@ -148,10 +148,10 @@ impl Delegator {
             {
                 (DelegationState::Starting, None)
             }
-            (Some(lack), None) => (DelegationState::Blocked, Some(lack.to_string())),
+            (Some(lack), _) if may_start => (DelegationState::Blocked, Some(lack.to_string())),
             (_, Some(error)) => (DelegationState::Blocked, Some(error)),
-            (None, None) if is_in_sync(&zone) => (DelegationState::Ready, None),
-            (None, None) => (DelegationState::Starting, None),
+            (_, None) if is_in_sync(&zone) => (DelegationState::Ready, None),
+            (_, None) => (DelegationState::Starting, None),
         }
     }
 
@@ -211,7 +211,10 @@ enum Lack {
          give the mesh one with `shoal import countries FILE`"
     )]
     Database,
-    #[error("it needs two edges that other nodes reach at port 53{0}")]
+    #[error(
+        "it needs two edges that other nodes reach at port 53{0}: open that port, which an edge does \
+         not use in the first two minutes after its boot, and repeat `shoal apply`"
+    )]
     Port(String),
 }
 

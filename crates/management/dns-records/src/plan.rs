@@ -205,14 +205,15 @@ impl RunningDomain {
         };
         match role {
             Role::Delegation => {}
-            Role::Former
-                if zone
-                    .as_ref()
-                    .is_some_and(|(zone, _)| entry.values().any(|it| zone.contains(it))) =>
-            {
-                domain.want(addresses(demand, None).0, Vec::new());
+            Role::Former => {
+                match zone.filter(|(zone, _)| entry.values().any(|it| zone.contains(it))) {
+                    Some((_, report)) => {
+                        report.aliased.push(domain.host.clone());
+                        domain.want(addresses(demand, None).0, Vec::new());
+                    }
+                    None => domain.want(Err(String::new()), Vec::new()),
+                }
             }
-            Role::Former => domain.want(Err(String::new()), Vec::new()),
             Role::Site(site) => {
                 let needs = Vec::from_iter(site.needs());
                 if site.viewer_certificate.is_some_and(|it| it.certificate.is_some()) {
@@ -256,7 +257,9 @@ fn alias(
     if report.state == DelegationState::Ending {
         return addresses;
     }
-    if is_alias {
+    // That of an earlier mesh leads to name servers that may be gone.
+    let is_inherited = entry.written_ttl.is_none() && entry.pending.is_empty();
+    if is_alias && !is_inherited {
         return Ok(cname);
     }
     if let Some(obstacle) = status.alias_obstacle() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use control::dns::{self, ManagedName};
 use control::{Change, Command, State};
 use follow::join_all;
-use model::dns::{DelegationReport, DnsReport, DomainReport};
+use model::dns::{DelegationReport, DnsReport, DomainReport, RecordType};
 use model::limits::routing::{DNS_DOMAINS_MAX, DNS_RECORDS_MAX};
 use model::origin::SecretValue;
 use model::resource::Document;
@@ -205,13 +205,18 @@ impl Session {
 /// restore. Putting those back would send viewers to name servers that are gone.
 fn inherited(state: &State, shown: &[DomainRecords]) -> Vec<Host> {
     let Some(delegation) = state.delegation() else { return Vec::new() };
-    let own = shown.iter().filter(|it| delegation.is_source_of(&it.records));
-    let mut hosts = Vec::from_iter(own.map(|it| it.domain.clone()));
     let zone = &delegation.zone.name;
-    if hosts.contains(zone)
-        || state.dns_name(zone).is_some_and(|it| delegation.is_source_of(&it.own))
-    {
-        hosts.extend(delegation.name_servers());
+    // Nodes with `[dns]` go on answering for such a zone.
+    let outlasts = state.zone().is_some_and(|it| it.name == *zone);
+    let is_alias = |it: &&DomainRecords| {
+        it.records.iter().any(|it| it.kind == RecordType::Cname && delegation.contains(&it.value))
+    };
+    let mut hosts = Vec::from_iter(
+        shown.iter().filter(|it| !outlasts && is_alias(it)).map(|it| it.domain.clone()),
+    );
+    let mut sets = shown.iter().map(|it| &it.records).chain(state.dns_name(zone).map(|it| &it.own));
+    if sets.any(|it| delegation.is_ns_set(it)) {
+        hosts.extend(delegation.hosts());
     }
     hosts
 }

@@ -97,12 +97,9 @@ impl Delegation {
         std::iter::once(self.zone.name.clone()).chain(self.name_servers())
     }
 
-    /// Whether `records` can only be those of an earlier mesh with this zone: its `NS` set, or a CNAME
-    /// into it.
-    pub fn is_source_of(&self, records: &[DnsRecord]) -> bool {
-        let is_own =
-            |value| self.contains(value) || self.name_servers().any(|it| it.as_str() == value);
-        !records.is_empty() && DnsRecord::values(records).all(is_own)
+    /// Whether `records` are the `NS` set that a mesh writes for this zone.
+    pub fn is_ns_set(&self, records: &[DnsRecord]) -> bool {
+        DnsRecord::values(records).eq(Vec::from_iter(self.name_servers()).iter().map(Host::as_str))
     }
 
     /// Whether the value of a record is a name in the zone.

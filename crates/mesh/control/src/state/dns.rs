@@ -119,8 +119,8 @@ impl State {
         if let Some(had) = self.delegation()
             && self.dns_providers().all(|it| it.name != had.provider)
         {
-            let problem = "domains may lead into its zone: first remove this key, and wait until \
-                `shoal dns status` shows no delegation";
+            let problem = "its delegation has not ended: apply it without this key, and wait until \
+                `shoal dns status` shows none";
             return refuse(had, problem.to_owned());
         }
         let mut all = self.dns_providers().filter_map(|it| Delegation::of(it));

@@ -145,10 +145,14 @@ pub(super) async fn wait_until_served(domains: &[Host], globals: &Globals) {
         };
         let starting =
             status.delegation.as_ref().filter(|it| it.state == DelegationState::Starting);
+        let ending = status.delegation.as_ref().filter(|it| it.state == DelegationState::Ending);
+        let returning = ending.and_then(|it| it.aliased.first());
         let mut own = status.records.domains.iter().filter(|it| domains.contains(&it.domain));
         if let Some(starting) = starting.filter(|_| started.elapsed() < DELEGATION_WAIT) {
             output::progress(format!("waiting for the delegation of {}", starting.zone));
             began = Instant::now();
+        } else if let Some(alias) = returning.filter(|_| started.elapsed() < ENTRY_WAIT) {
+            output::progress(format!("waiting for the addresses of {alias}"));
         } else if let Some(open) = own.find(|it| began.elapsed() < limit(it.state)) {
             output::progress(format!("waiting for the DNS records of {}", open.domain));
         } else {
