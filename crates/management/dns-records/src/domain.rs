@@ -136,6 +136,12 @@ impl Domain {
         let entry = self.entry();
         let is_written = wanted.as_ref().is_ok_and(|it| entry.has_written(it, self.ttl_of(it)));
         let status = &mut *self.status();
+        let is_agreed = |it: &Listing| entry.owns(&self.account.settings.name, &it.records());
+        if matches!(status.error(), Some(SyncError::Foreign))
+            && status.listing.as_ref().is_some_and(is_agreed)
+        {
+            status.last_attempt = None;
+        }
         let is_served = status.change.is_none()
             && status
                 .served
