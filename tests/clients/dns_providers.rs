@@ -104,6 +104,7 @@ checks! {
     name_in_use_is_not_delegated_at_knot = KNOT,
     other_zone_and_parent_under_a_wildcard_are_in_use_at_knot = KNOT,
     zone_with_a_domain_of_any_site_is_refused,
+    cname_of_a_lost_mesh_becomes_addresses_while_there_is_one_machine,
     delegation_of_a_lost_mesh_is_taken_over_and_never_put_back,
     provider_is_not_deleted_before_its_delegation_has_ended,
     foreign_delegation_is_replaced_only_with_consent_and_comes_back,

@@ -302,6 +302,7 @@ def assert_name_in_use_is_not_delegated(mesh: Mesh, provider: Any) -> None:
     """A delegation hides what is at and below its name, and a `DS` makes its answers bogus."""
     old = {
         Record(f"text.{APEX}", "TXT", '"verification"'),
+        Record(f"caa.{APEX}", "CAA", '0 issue "ca.example"'),
         Record(f"images.parent.{APEX}", "A", OLD_ADDRESS),
         Record(f"signed.{APEX}", "NS", "ns.other.example."),
         Record(f"signed.{APEX}", "DS", DS),
@@ -310,7 +311,7 @@ def assert_name_in_use_is_not_delegated(mesh: Mesh, provider: Any) -> None:
     operator = Delegator(mesh, provider, WWW)
     nodes = start(mesh)
     operator.import_countries()
-    for label in ("text", "parent", "signed"):
+    for label in ("text", "caa", "parent", "signed"):
         operator.zone = f"{label}.{APEX}"
         ended = operator.try_apply()
         if ended.returncode == 2:
@@ -344,6 +345,16 @@ def zone_with_a_domain_of_any_site_is_refused(mesh: Mesh) -> None:
         operator.domains = [domain]
         ended = operator.try_apply()
         assert ended.returncode == 1 and f"uses {domain}" in output(ended), ended
+
+
+def cname_of_a_lost_mesh_becomes_addresses_while_there_is_one_machine(mesh: Mesh) -> None:
+    provider = Route53()
+    provider.add(Record(WWW, "CNAME", TARGET), *(Record(ZONE, "NS", it) for it in SERVERS))
+    operator = Delegator(mesh, provider, WWW)
+    nodes = start(mesh, edges=1)
+    ended = operator.try_apply("--replace-records", code_of(operator.try_apply()))
+    assert ended.returncode == 0 and "two edges" in output(ended), ended
+    operator.wait_for_records(*nodes)
 
 
 def delegation_of_a_lost_mesh_is_taken_over_and_never_put_back(mesh: Mesh) -> None:
@@ -394,7 +405,7 @@ def provider_is_not_deleted_before_its_delegation_has_ended(mesh: Mesh) -> None:
 
 def foreign_delegation_is_replaced_only_with_consent_and_comes_back(mesh: Mesh) -> None:
     provider = Route53()
-    old = {Record(ZONE, "NS", "ns.other.example", 1), Record(SERVERS[0], "A", OLD_ADDRESS, 1)}
+    old = {Record(ZONE, "NS", f"ns1.{ZONE}", 1), Record(SERVERS[0], "A", OLD_ADDRESS, 1)}
     provider.add(*old)
     operator = Delegator(mesh, provider, WWW)
     nodes = start(mesh)

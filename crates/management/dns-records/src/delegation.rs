@@ -163,7 +163,8 @@ impl Delegator {
         domains: &BTreeMap<&Host, &Arc<Domain>>,
     ) -> Option<String> {
         let account = &names.zone.account;
-        let all = || domains.values();
+        // An `NS` set that is put back may have names in the zone too.
+        let all = || domains.values().filter(|it| it.host != self.zone);
         if let Some(domain) = all().find(|it| may_lead_into(it, delegation)) {
             self.unused_since = None;
             let reason = domain.report("").reason.filter(|it| !it.is_empty());
