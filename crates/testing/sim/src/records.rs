@@ -33,8 +33,8 @@ pub enum RecordsMutant {
     SplitWrites,
     /// Dead edges look healthy.
     BlindProbes,
-    /// The leader's clock is too fast to wait for a TTL.
-    FastClock,
+    /// The leader takes the TTL for one second.
+    ShortTtl,
     /// Domains get addresses while an edge is dead.
     AliasFollowsHealth,
     /// The operator's agreement is lost.
@@ -86,8 +86,7 @@ async fn run(world: Arc<World>) -> Result<(), String> {
 /// Starts a new leader. The last one goes on running, and learns that it no longer leads.
 fn elect(world: &Arc<World>) -> Arc<DnsRecords> {
     let term = world.next_term();
-    let rate = if world.mutant == Some(RecordsMutant::FastClock) { 30.0 } else { 1.0 };
-    let machine = Machine { rate, up_for: Duration::from_secs(term), counts: Counts::Always };
+    let machine = Machine { rate: 1.0, up_for: Duration::from_secs(term), counts: Counts::Always };
     let rng = Arc::new(Mutex::new(world.lock().rng.fork()));
     let host = Arc::new(Host::boot(world.clock.clone(), Owner::WORLD, machine, rng));
     let node = Arc::new(Node { world: world.clone(), term });
@@ -114,7 +113,7 @@ mod tests {
         for (mutant, words) in [
             (SplitWrites, "has no record"),
             (BlindProbes, "still has the dead"),
-            (FastClock, "is not delegated"),
+            (ShortTtl, "is not delegated"),
             (AliasFollowsHealth, "is no CNAME any more"),
             (LostAgreement, "at rest"),
         ] {

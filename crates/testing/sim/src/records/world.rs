@@ -46,6 +46,8 @@ pub(super) struct Inner {
     pub(super) restarted_at: Duration,
     pub(super) has_delegate: bool,
     pub(super) has_images: bool,
+    /// The TTL in the provider's settings.
+    ttl_seconds: u64,
     /// When the operator last removed `delegate` or the domain.
     pub(super) removed_at: Option<Duration>,
 }
@@ -85,6 +87,7 @@ impl World {
             flaky_until: Duration::ZERO,
             restarted_at: Duration::ZERO,
             has_images: true,
+            ttl_seconds: if mutant == Some(RecordsMutant::ShortTtl) { 1 } else { TTL.as_secs() },
             removed_at: None,
         };
         let mut members =
@@ -173,7 +176,7 @@ impl Inner {
     fn configure(&mut self, has_delegate: bool) {
         let provider = json!({
             "name": "main", "kind": "program", "name_servers": ["ns.example"],
-            "ttl_seconds": TTL.as_secs(), "delegate": has_delegate.then_some(ZONE),
+            "ttl_seconds": self.ttl_seconds, "delegate": has_delegate.then_some(ZONE),
         });
         let domains = &[APEX, WWW, IMAGES][..2 + usize::from(self.has_images)];
         let site =
