@@ -317,14 +317,37 @@ fn chaos_finds_nothing_while_owners_retire_join_and_are_slow() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let testbed = Testbed::new("process");
     let file = |name: &str| testbed.directory.path().join(name);
-    let owner = |it| {
-        format!("[[node]]\nname = 'mid-eu-{it}'\nregion = 'eu'\ntiers = ['regional', 'shield']\n")
-    };
-    std::fs::write(file("five.toml"), format!("{THREE}{}{}", owner(2), owner(3))).expect("a file");
+    std::fs::write(file("five.toml"), with_three_voters()).expect("a file");
     std::fs::write(file("faults.json"), RETIREMENTS).expect("a file");
     let chaos = ["chaos", "--topology", "five.toml", "--schedule", "faults.json", "--out", "out"];
     let outcome = testbed.well(&[&chaos[..], &["--rate", "30", "--replays", "0"]].concat());
     assert!(outcome["faults"] == 3 && outcome["bound"].as_u64() > Some(0), "{outcome}");
+}
+
+/// The disks and the folder of the first voter hang.
+const HANG: &str = r#"{ "seed": 8, "for_ms": 25000, "steps": [
+  { "at_ms": 1000, "last_ms": 18000, "whom": ["mid-eu-1"], "fault": { "kind": "hangs" } } ] }"#;
+
+#[test]
+fn chaos_finds_nothing_while_the_disks_of_a_voter_hang() {
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    if !is_offered("netns") {
+        return;
+    }
+    let testbed = Testbed::new("netns");
+    let file = |name: &str| testbed.directory.path().join(name);
+    std::fs::write(file("five.toml"), with_three_voters()).expect("a file");
+    std::fs::write(file("faults.json"), HANG).expect("a file");
+    let chaos = ["chaos", "--topology", "five.toml", "--schedule", "faults.json", "--out", "out"];
+    let outcome = testbed.well(&[&chaos[..], &["--rate", "30", "--replays", "0"]].concat());
+    assert!(outcome["faults"] == 1 && outcome["bound"].as_u64() > Some(0), "{outcome}");
+}
+
+fn with_three_voters() -> String {
+    let owner = |it| {
+        format!("[[node]]\nname = 'mid-eu-{it}'\nregion = 'eu'\ntiers = ['regional', 'shield']\n")
+    };
+    format!("{THREE}{}{}", owner(2), owner(3))
 }
 
 /// Three faults, of which one matters.

@@ -9,6 +9,8 @@ use tokio::time::{Instant, sleep};
 
 use super::judge::Offence;
 use super::run::{Stage, accuse};
+use super::schedule::Schedule;
+use crate::fault::Fault;
 use crate::folder;
 use crate::scene::Place;
 use crate::topology::Setup;
@@ -20,8 +22,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const RECOVERY: Duration = Duration::from_secs(40);
 
 /// Creates the sites of the nodes that the fault `hangs` can hit.
-pub(super) async fn publish(stage: &Stage) -> anyhow::Result<()> {
-    for place in servers(stage) {
+pub(super) async fn publish(stage: &Stage, schedule: &Schedule) -> anyhow::Result<()> {
+    for place in servers(stage, schedule) {
         let site = folder::distribution(&place.name);
         stage.operator.publish(place, &folder::site(&place.name), &site).await?;
     }
@@ -43,10 +45,10 @@ pub(super) async fn crowd(stage: &Stage, nodes: &[NodeName]) {
 }
 
 /// Checks that every folder answers.
-pub(super) async fn are_served(stage: &Stage) {
+pub(super) async fn are_served(stage: &Stage, schedule: &Schedule) {
     let Some(edge) = stage.scene.edges().next() else { return };
     let began = Instant::now();
-    for place in servers(stage) {
+    for place in servers(stage, schedule) {
         let host = folder::site(&place.name);
         let file = folder::path(&stage.scene.home(&place.name)).join("present.txt");
         drop(std::fs::write(file, "present"));
@@ -61,8 +63,14 @@ pub(super) async fn are_served(stage: &Stage) {
     }
 }
 
-/// `shoal serve` writes its own settings, which name no folder.
-fn servers(stage: &Stage) -> impl Iterator<Item = &Place> {
+/// `shoal serve` writes its own settings, which name no folder. A node with such a site cannot retire.
+fn servers<'a>(stage: &'a Stage, schedule: &'a Schedule) -> impl Iterator<Item = &'a Place> {
+    let retires =
+        |name| schedule.steps.iter().any(|it| it.fault == Fault::Retire && it.whom.contains(name));
     let has_folders = stage.scene.setup == Setup::Certificates;
-    stage.scene.nodes.iter().filter(move |place| has_folders && place.tiers != "edge")
+    stage
+        .scene
+        .nodes
+        .iter()
+        .filter(move |place| has_folders && place.tiers != "edge" && !retires(&place.name))
 }

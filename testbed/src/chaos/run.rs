@@ -152,8 +152,8 @@ pub(crate) async fn run(
         commands_end: CancellationToken::new(),
         viewers_end: CancellationToken::new(),
     });
-    folders::publish(&stage).await?;
-    folders::are_served(&stage).await;
+    folders::publish(&stage, schedule).await?;
+    folders::are_served(&stage, schedule).await;
     let mut viewers = JoinSet::new();
     for (number, edge) in scene.edges().flat_map(|edge| [edge; VIEWERS]).enumerate() {
         let dice = StdRng::seed_from_u64(schedule.seed ^ (number as u64 + 1) << 32);
@@ -174,7 +174,7 @@ pub(crate) async fn run(
     stage.viewers_end.cancel();
     while viewers.join_next().await.is_some() {}
     verdict::commands_survive(&stage).await;
-    folders::are_served(&stage).await;
+    folders::are_served(&stage, schedule).await;
     verdict::canary_is_silent(&stage).await;
     let growth = verdict::nothing_leaks(&stage, &control, &before).await?;
     verdict::nobody_panicked(&stage);
