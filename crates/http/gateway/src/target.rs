@@ -77,7 +77,9 @@ pub(crate) fn text(target: &[u8]) -> Cow<'_, str> {
 /// Checks a path: no space, no control character and no fragment. Like nginx, we accept what
 /// clients should have escaped, since it cannot change where a message ends.
 pub(crate) fn path(given: &str) -> Result<&str, Refusal> {
-    let fits = given.bytes().all(|byte| byte > b' ' && byte != 0x7f && byte != b'#');
+    let is_allowed = |byte: u8| (byte > b' ') & (byte != 0x7f) & (byte != b'#');
+    // Without an early exit, the compiler checks many bytes at once.
+    let fits = given.bytes().fold(true, |fits, byte| fits & is_allowed(byte));
     if fits { Ok(given) } else { Err(Refusal::NotATarget) }
 }
 

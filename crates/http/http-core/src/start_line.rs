@@ -6,12 +6,13 @@ use crate::flaw::Flaw;
 
 /// Splits a request line into method, target and version.
 pub fn words(line: &[u8]) -> Result<(&[u8], &[u8], Version), Flaw> {
-    let mut words = line.split(|byte| *byte == b' ');
-    let (Some(method), Some(target), Some(version), None) =
-        (words.next(), words.next(), words.next(), words.next())
-    else {
+    let mut spaces = memchr::memchr_iter(b' ', line);
+    let (Some(first), Some(second), None) = (spaces.next(), spaces.next(), spaces.next()) else {
         return Err(Flaw::StartLine);
     };
+    let method = &line[..first];
+    let target = &line[first + 1..second];
+    let version = &line[second + 1..];
     let is_there = !method.is_empty() && !target.is_empty();
     if is_there { Ok((method, target, self::version(version)?)) } else { Err(Flaw::StartLine) }
 }

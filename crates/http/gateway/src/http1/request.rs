@@ -69,7 +69,7 @@ pub(crate) fn take_sole(input: &mut BytesMut) -> Option<Head> {
 
 /// Parses `head`, which ends in an empty line.
 pub(crate) fn parse(head: &Bytes) -> Result<Head, Refusal> {
-    let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
+    let end = memchr::memchr(b'\n', head).ok_or(Flaw::LineEnd)? + 1;
     let (method, target, version) = start_line(&head[..end])?;
     let lines = head.slice(end..head.len() - b"\r\n".len());
     let mut headers = RequestHeaders::from(fields::parse(&lines)?);
