@@ -54,7 +54,7 @@ def every_new_setting_of_a_site_is_refused_beside_the_last_release(_new, _old):
     path = "cluster/site.schema.json"
     added = set(leaves(json.loads((ROOT / path).read_text())))
     added -= set(leaves(json.loads(at_last_release(path))))
-    keys = NEW_KEYS + FILE_KEYS
+    keys = [it.rpartition(".")[2] for it in NEW_KEYS + FILE_KEYS]
     unlisted = sorted(line for line in added if not any(f"/{key}/" in line for key in keys))
     assert not unlisted, "add these to `model::protocol::new_key`:\n" + "\n".join(unlisted)
 

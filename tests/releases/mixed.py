@@ -19,9 +19,13 @@ PHOTO = "/images/photo.png"
 IMAGE = f"{PHOTO}?w=32"
 CROPPED = f"{IMAGE}&crop=faces"
 # The keys of sites that the last release does not know.
-NEW_KEYS = ["share_if_public", "redirect_target", "serve_stale_on_error"]
+NEW_KEYS = [
+    *["share_if_public", "redirect_target", "serve_stale_on_error", "serve_stale_after_seconds"],
+    *["ignore_origin_header", "heuristic_max_ttl_seconds", "signature_in_path", "access.key"],
+    *["delegate", "dns_regions"],
+]
 # New keys that `shoal apply` expands, and no node stores.
-FILE_KEYS = ["inherit"]
+FILE_KEYS = ["inherit", "key_env", "key_file"]
 PRESETS = ["wordpress", "nextjs", "spa", "video"]
 
 
@@ -120,7 +124,25 @@ def presets_apply_beside_an_old_node_and_new_keys_do_not(new: str, old: str) -> 
             node.apply(site.replace("[distribution", "[site"))
         following = site.replace("http_port", 'follow_redirects = ["a.invalid"], http_port')
         rule = "[[distribution.origin_responses]]\nredirect_target = true\ndefault_ttl_seconds = 9"
+        provider = (
+            '[[dns_provider]]\nname = "main"\nkind = "program"\nname_servers = ["127.0.0.1:1"]\n'
+        )
+        bucket = '[[distribution]]\nname = "b"\naliases = ["b.example"]\n[[distribution.origins]]\n'
+        bucket += 'domain_name = "b.invalid"\nprotocol_policy = "https-only"\nhost = "origin"\n'
+        cors = 'response_headers_policy.cors.allow_origins = ["*"]\n'
+        lifetime = "[[distribution.origin_responses]]\ndefault_ttl_seconds = 9\n"
+        named = (
+            '[[distribution]]\nname = "n"\naliases = ["n.example"]\norigin = "http://n.invalid"\n'
+        )
         sites = {
+            "serve_stale_after_seconds": site + "serve_stale_after_seconds = 5",
+            "ignore_origin_header": site + cors + "ignore_origin_header = true",
+            "heuristic_max_ttl_seconds": site + lifetime + "heuristic_max_ttl_seconds = 99",
+            "signature_in_path": named + "signature_in_path = true",
+            "access.key": bucket
+            + 'access = { kind = "s3", region = "r", key = "ID:secret" }',
+            "delegate": provider + 'delegate = "cdn.shop.example"',
+            "dns_regions": provider + named + 'dns = "main"\ndns_regions = ["eu"]',
             "share_if_public": site.replace("{ max_ttl", "{ share_if_public = true, max_ttl"),
             "redirect_target": following + rule,
             "serve_stale_on_error": site + "serve_stale_on_error = true",
