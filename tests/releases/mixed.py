@@ -139,8 +139,7 @@ def presets_apply_beside_an_old_node_and_new_keys_do_not(new: str, old: str) -> 
             "ignore_origin_header": site + cors + "ignore_origin_header = true",
             "heuristic_max_ttl_seconds": site + lifetime + "heuristic_max_ttl_seconds = 99",
             "signature_in_path": named + "signature_in_path = true",
-            "access.key": bucket
-            + 'access = { kind = "s3", region = "r", key = "ID:secret" }',
+            "access.key": bucket + 'access = { kind = "s3", region = "r", key = "ID:secret" }',
             "delegate": provider + 'delegate = "cdn.shop.example"',
             "dns_regions": provider + named + 'dns = "main"\ndns_regions = ["eu"]',
             "share_if_public": site.replace("{ max_ttl", "{ share_if_public = true, max_ttl"),
