@@ -12,6 +12,7 @@ use crate::cluster::stage::{cast, name};
 const NODES: [&str; 2] = ["mid-eu-1", "edge-eu-1"];
 const HTTPS: &str = "[https]\nlisten = '127.0.0.1:0'\n";
 const RESTORE: &str = "restore backup.age --passphrase-file passphrase";
+const IMPORT_COUNTRIES: &str = "import countries countries.csv";
 const FUNCTION: &str = "import cf from 'cloudfront';
 async function handler(event) {
     return { statusCode: 200, body: 'STAGE ' + await cf.kvs().get('greeting') };
@@ -94,7 +95,9 @@ fn destroyed_mesh_serves_the_same_after_a_restore() {
         let keyless =
             owner.run("restore public.age --passphrase-file passphrase --dry-run").await?;
         ensure!(keyless.code == 0 && keyless.err.contains("import it again"), "{keyless:?}");
-        owner.ok(RESTORE).await?;
+        let restored = owner.run(RESTORE).await?;
+        ensure!(restored.code == 0 && restored.err.contains("import countries"), "{restored:?}");
+        owner.ok(IMPORT_COUNTRIES).await?;
         is_served(&new, &name(NODES[1]), &pebble.path("root.pem")).await?;
         ensure!(answers(&new, &owner).await? == before);
         owner.with_token(&token).run("status").await?.refuses(&["unknown"])?;
@@ -118,6 +121,8 @@ async fn fill(stage: &Stage, owner: &Operator, pebble: &Pebble) -> Result<String
     certify(&owner.directory, "bank", &[BANK])?;
     owner.write("passphrase", "correct horse battery staple\n")?;
     owner.ok("import certificate bank --chain bank.pem --key bank.key").await?;
+    owner.write("countries.csv", "192.0.2.0/24,DE\n")?;
+    owner.ok(IMPORT_COUNTRIES).await?;
     owner.ok("kv put greetings greeting hello").await?;
     for (code, words) in [("live", "function publish greet"), ("draft", "get functions")] {
         owner.write("greet.js", FUNCTION.replace("STAGE", code))?;
