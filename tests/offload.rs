@@ -25,10 +25,10 @@ fn outages_fail_no_more_requests_than_behind_haproxy() {
     with_all(&["/usr/sbin/haproxy", "gunicorn"], async || bench("outages/events", &program).await);
 }
 
+/// With the optimized build: eight unoptimized nodes use up two cores, and then report their load late.
 #[test]
 fn outages_do_not_follow_from_a_refill() {
-    let program = ["--program", env!("CARGO_BIN_EXE_shoal")];
-    with_all(&["python3"], async || bench("outages/refill", &program).await);
+    with_all(&["python3"], async || bench("outages/refill", &[]).await);
 }
 
 async fn bench(name: &str, arguments: &[&str]) -> anyhow::Result<()> {
