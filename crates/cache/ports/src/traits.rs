@@ -84,8 +84,12 @@ pub trait Encoder: Send {
 
 /// Makes encoders.
 pub trait Encoders: Send + Sync {
-    /// An encoder for one body.
+    /// An encoder for one body that will be cached.
     fn begin(&self, coding: Coding) -> io::Result<Box<dyn Encoder>>;
+    /// A faster one, for a body that only one viewer gets.
+    fn begin_fast(&self, coding: Coding) -> io::Result<Box<dyn Encoder>> {
+        self.begin(coding)
+    }
     /// Decodes a whole `body`; an error if that gives more than `bytes_max`.
     fn decode(&self, _coding: Coding, _body: &[u8], _bytes_max: usize) -> io::Result<Vec<u8>> {
         Err(io::ErrorKind::Unsupported.into())

@@ -190,7 +190,7 @@ impl Services {
             flights: Flights::default(),
             ask_self: serve::peer::answer_self,
             limiter: Default::default(),
-            encoders: Some(Arc::new(encoding::Codecs)),
+            encoders: Some(Arc::new(encoding::Codecs::default())),
             image_processor: Some(Arc::new(images::Workers::new(config.cache.image_memory_bytes))),
         });
         cache_port.connect(&world);

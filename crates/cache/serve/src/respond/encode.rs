@@ -1,6 +1,7 @@
 //! Encode: compresses responses that the origin sent uncompressed, for viewers who prefer that.
 //!
-//! The compressed body is a derived object, so each coding is computed once.
+//! The compressed body is a derived object, so each coding is computed once. One that may not be
+//! stored is compressed for each viewer, and so at a faster level.
 
 use std::sync::Arc;
 
@@ -75,13 +76,15 @@ pub(crate) fn begin(
     let key = key(request, &representation, coding);
     let lineage = representation.lineage(request);
     let (plain, permit) = assemble::body(world, request, representation, Cut::Whole);
-    let compressed = || stream(world, plain.into_stream(), coding);
     if lineage.terms.is_none() {
-        return (Body::Stream { stream: compressed(), bytes: None }, permit);
+        let stream = stream(world, plain.into_stream(), coding);
+        return (Body::Stream { stream, bytes: None }, permit);
     }
     let provenance = Provenance::of(&lineage.head, &lineage.tags);
     let reader = COMPRESSED.fill(world, request, key, Some(provenance), || {
-        let stream = compressed().then(|piece| yield_now().map(|()| piece)).boxed();
+        let encoder = world.encoders.as_ref().and_then(|it| it.begin(coding).ok());
+        let compressed = encoded(plain.into_stream(), encoder);
+        let stream = compressed.then(|piece| yield_now().map(|()| piece)).boxed();
         let body = Body::Stream { stream, bytes: None };
         ready(Some(Computed { key, kind: DerivedKind::Compressed, lineage, body })).boxed()
     });
@@ -94,10 +97,13 @@ struct Encode {
     rest: Bytes,
 }
 
-/// Compresses `plain`. The output is flushed after every chunk, so that it does not wait for the
-/// next.
+/// Compresses `plain` for one viewer.
 pub fn stream(world: &World, plain: BodyStream, coding: Coding) -> BodyStream {
-    let encoder = world.encoders.as_ref().and_then(|encoders| encoders.begin(coding).ok());
+    encoded(plain, world.encoders.as_ref().and_then(|it| it.begin_fast(coding).ok()))
+}
+
+/// The output is flushed after every chunk, so that it does not wait for the next.
+fn encoded(plain: BodyStream, encoder: Option<Box<dyn Encoder>>) -> BodyStream {
     if encoder.is_none() {
         return stream::iter([Err(BodyError::Broken("there is no encoder".into()))]).boxed();
     }
