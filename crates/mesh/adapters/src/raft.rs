@@ -34,6 +34,10 @@ impl Machine for Applied {
         })
     }
 
+    fn may_be_taken_back(&self, command: &Bytes) -> bool {
+        follow::has_only_viewer_changes(command)
+    }
+
     fn snapshot(&self) -> (u64, Bytes) {
         let (position, snapshot) = self.0.snapshot();
         (position.packed(), snapshot)

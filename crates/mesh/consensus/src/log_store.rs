@@ -2,7 +2,7 @@
 //!
 //! A vote is durable when the call returns. An append returns once the entries can be read, and
 //! reports later when they are durable, so that it shares its sync with other requests. The
-//! committed position is synced by `machine`, before it applies the entries.
+//! committed position is synced by `machine`, before it applies entries that need that.
 //!
 //! A damaged log is never repaired: an unreadable entry stops the node, and so does a log with less
 //! content than its `mark` requires.

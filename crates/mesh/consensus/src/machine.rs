@@ -6,8 +6,8 @@
 //! since a node also gets entries by following the log: it skips those that it has, and its
 //! snapshot may contain more than the snapshot's log id says. Applying entries again is harmless.
 //!
-//! The machine gets nothing that a crash could take back: entries only once their commit is on
-//! disk, and a snapshot only once it is saved.
+//! The machine gets nothing that a crash could take back, unless it allows that: entries only once
+//! their commit is on disk, and a snapshot only once it is saved.
 
 use std::io;
 use std::sync::Arc;
@@ -41,6 +41,11 @@ pub trait Machine: Send + Sync + 'static {
     /// as empty bytes. Entries at or below [`Machine::applied`] must be skipped; their outcome does
     /// not matter.
     fn apply(&self, entries: Vec<(u64, Bytes)>) -> Vec<Bytes>;
+    /// Whether a crash may take `command` back on this node, until a leader says again that it is
+    /// committed. Then it is applied without a sync of the commit index.
+    fn may_be_taken_back(&self, _command: &Bytes) -> bool {
+        false
+    }
     /// The whole state and the index of the last entry in it.
     fn snapshot(&self) -> (u64, Bytes);
     /// Decodes a snapshot, and changes nothing yet.
@@ -62,6 +67,8 @@ pub(crate) struct Replica {
 
 /// Builds a snapshot while the machine may continue to apply entries.
 pub(crate) struct Builder {
+    /// Only until its sync, so that a slow build does not keep the directory locked.
+    disk: Option<Arc<Disk>>,
     machine: Arc<dyn Machine>,
     shelf: Arc<Shelf>,
     applied: Option<LogId>,
@@ -122,6 +129,15 @@ impl Replica {
         self.shelf.bytes.clone()
     }
 
+    /// Whether the disk must have `entry` as committed before it is applied, and may lack that.
+    fn needs_sync(&self, entry: &Entry) -> bool {
+        entry.log_id.index > self.committed_at_start
+            && match &entry.payload {
+                EntryPayload::Normal(command) => !self.machine.may_be_taken_back(&command.0),
+                EntryPayload::Blank | EntryPayload::Membership(_) => true,
+            }
+    }
+
     /// Applies `entries` to the machine, and returns their outcomes.
     pub(crate) async fn apply_entries(&mut self, entries: Vec<Entry>) -> io::Result<Vec<Bytes>> {
         let mut commands = Vec::new();
@@ -177,7 +193,7 @@ impl RaftStateMachine<TypeConfig> for Replica {
         while let Some(batch) = batches.next().await {
             let (entries, responders): (Vec<Entry>, Vec<_>) =
                 batch.into_iter().collect::<io::Result<_>>()?;
-            if entries.last().is_some_and(|last| last.log_id.index > self.committed_at_start) {
+            if entries.iter().any(|entry| self.needs_sync(entry)) {
                 self.disk.durable().await?;
             }
             let outcomes = self.apply_entries(entries).await?;
@@ -192,6 +208,7 @@ impl RaftStateMachine<TypeConfig> for Replica {
 
     async fn get_snapshot_builder(&mut self) -> Builder {
         Builder {
+            disk: Some(self.disk.clone()),
             machine: self.machine.clone(),
             shelf: self.shelf.clone(),
             applied: self.applied,
@@ -226,6 +243,10 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = State;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
+        // Some entries are applied without a sync, and the log must not be behind its snapshot.
+        if let Some(disk) = self.disk.take() {
+            disk.durable().await?;
+        }
         let machine = self.machine.clone();
         let taken = self.shelf.medium.blocking(move || Ok(machine.snapshot())).await;
         let (index, state) = taken?;
@@ -298,6 +319,7 @@ fn broken(how: &'static str) -> io::Error {
 mod tests {
     use std::collections::BTreeSet;
 
+    use futures_util::stream::iter;
     use openraft::Membership;
     use wire::codec;
 
@@ -354,6 +376,23 @@ mod tests {
         assert_eq!(fresh.applied(), 5);
         again.apply_entries(vec![entry(3, "3")]).await.unwrap();
         assert_eq!(fresh.commands(), tape.commands());
+    }
+
+    #[tokio::test]
+    async fn only_commands_that_may_be_taken_back_are_applied_without_a_sync() {
+        let home = tempfile::tempdir().unwrap();
+        let disk = Disk::open(home.path()).await.unwrap();
+        let tape = Arc::new(Tape::default());
+        let mut replica = Replica::open(disk.clone(), tape.clone()).await.unwrap();
+        let stream = |entries: Vec<Entry>| iter(entries.into_iter().map(|it| Ok((it, None))));
+        disk.break_now();
+        replica.apply(stream(vec![entry(1, Tape::UNSYNCED)])).await.unwrap();
+        let blank = Entry { payload: EntryPayload::Blank, ..entry(2, "") };
+        for first in [entry(2, "password"), blank] {
+            replica.apply(stream(vec![first, entry(3, Tape::UNSYNCED)])).await.unwrap_err();
+        }
+        assert_eq!(tape.applied(), 1);
+        assert!(replica.get_snapshot_builder().await.build_snapshot().await.is_err());
     }
 
     #[tokio::test]

@@ -31,6 +31,9 @@ pub(crate) struct Tape {
 }
 
 impl Tape {
+    /// The one command that a crash may take back.
+    pub(crate) const UNSYNCED: &str = "unsynced";
+
     /// The commands on it, without blanks.
     pub(crate) fn commands(&self) -> Vec<Bytes> {
         let lines = self.lines.lock();
@@ -49,6 +52,10 @@ impl Machine for Tape {
             outcomes.push(Bytes::from(format!("line {index}")));
         }
         outcomes
+    }
+
+    fn may_be_taken_back(&self, command: &Bytes) -> bool {
+        command == Tape::UNSYNCED
     }
 
     fn snapshot(&self) -> (u64, Bytes) {

@@ -38,6 +38,14 @@ impl Decoded<'_> {
     }
 }
 
+/// Whether `entry` holds changes by viewers (R26), and no other command.
+pub fn has_only_viewer_changes(entry: &Bytes) -> bool {
+    let is_change = |command: &Bytes| {
+        decode_envelope(command).is_ok_and(|it| matches!(it.command, Command::Change(_)))
+    };
+    Entry::decode(entry).is_ok_and(|Entry(commands)| commands.iter().all(is_change))
+}
+
 fn decode(entry: &Bytes) -> Result<Commands, Malformed> {
     if entry.is_empty() {
         return Ok(Vec::new());

@@ -2,9 +2,10 @@
 //! enter the log in batches (rule R26).
 //!
 //! Nobody waits for that, except requests for what they cover. A change is pending from before its
-//! response is sent until this node has applied it, however long the log cannot be reached. URLs
-//! that would take too much memory are logged as a path or a directory (R27), in a queue of their
-//! own and less often.
+//! response is sent until this node has applied it, however long the log cannot be reached. Each
+//! batch costs every voter a disk sync, so one that is not urgent follows the last after a second.
+//! URLs that would take too much memory are logged as a path or a directory (R27), in a queue of
+//! their own and less often.
 
 mod backlog;
 mod commit;
@@ -14,7 +15,7 @@ use std::time::Duration;
 
 use control::changes::Widening;
 use futures_util::future::{Either, select};
-use model::{Attributes, DistributionName, Guessed, Invalidation, LogPosition, Tags};
+use model::{Attributes, DistributionName, Guessed, Invalidation, LogPosition, Scope, Tags};
 use parking_lot::{RwLock, RwLockReadGuard};
 
 use crate::Follow;
@@ -54,7 +55,9 @@ pub(crate) struct Gathered {
     backlog: RwLock<Backlog>,
     /// Whether the backlog has any: all that a hit reads while it has none.
     has_pending: AtomicBool,
-    /// Notified when a change is queued, and when the node stops.
+    /// The number of the last batch of exact changes that is urgent.
+    urgent_batch: AtomicU64,
+    /// Notified when a batch gets its first change or becomes urgent, and when the node stops.
     queued: Signal,
     /// Notified when a batch is committed, and when it is applied.
     progressed: Signal,
@@ -73,6 +76,18 @@ impl Gathered {
         self.has_pending.store(!backlog.is_empty(), Ordering::Release);
         result
     }
+
+    /// Lets the batch of `ticket` leave without the usual delay.
+    fn make_urgent(&self, Ticket { kind, batch }: Ticket) {
+        if kind == Kind::Exact && self.urgent_batch.fetch_max(batch, Ordering::AcqRel) < batch {
+            self.queued.notify();
+        }
+    }
+
+    /// Whether the next batch of exact changes is urgent.
+    fn is_urgent(&self) -> bool {
+        self.urgent_batch.load(Ordering::Acquire) >= self.read().queue(Kind::Exact).next_batch()
+    }
 }
 
 /// Queues the purge of what a viewer changed. It is pending when this returns.
@@ -82,8 +97,19 @@ pub fn change(node: &Follow, purge: &Invalidation, guessed: &[Guessed]) -> Queue
     if state.distribution(&purge.distribution).is_some_and(|known| known.merge_slashes) {
         purge.scopes.iter_mut().for_each(|scope| *scope = scope.with_slashes_merged());
     }
-    let queued = node.gathered.update(|backlog| backlog.add(&state, purge, guessed, now));
-    node.gathered.queued.notify();
+    // A tag covers many pages, and keeps all misses of its site on this edge waiting.
+    let is_urgent = purge.scopes.iter().any(|scope| !matches!(scope, Scope::Url { .. }));
+    let (queued, exact, begins_batch) = node.gathered.update(|backlog| {
+        let before = backlog.waiting_batches();
+        let queued = backlog.add(&state, purge, guessed, now);
+        (queued, backlog.next_ticket(Kind::Exact), backlog.waiting_batches() > before)
+    });
+    if is_urgent {
+        node.gathered.make_urgent(exact);
+    }
+    if begins_batch {
+        node.gathered.queued.notify();
+    }
     for (_, widening) in &queued.widenings {
         let [path, directory, site] = &node.gathered.widenings;
         let counter = match widening {
@@ -109,13 +135,14 @@ impl Follow {
     }
 
     /// Waits until the batch of `ticket` and all before it are applied here, for up to `timeout`.
-    /// Returns whether they are. It does not wait in vain: not for widened changes, and not while
-    /// others have been pending for longer than `timeout`.
+    /// Returns whether they are. The batch becomes urgent. It does not wait in vain: not for widened
+    /// changes, and not while a batch has been on its way for longer than `timeout`.
     pub async fn await_change(&self, ticket: Ticket, timeout: Duration) -> bool {
         let Ticket { kind, batch } = ticket;
         let is_applied = || self.gathered.read().queue(kind).has_applied(batch);
-        let oldest = self.gathered.read().queue(kind).oldest();
-        let is_stalled = oldest.is_some_and(|oldest| self.host.now().since(oldest) >= timeout);
+        self.gathered.make_urgent(ticket);
+        let taken_at = self.gathered.read().queue(kind).taken_at();
+        let is_stalled = taken_at.is_some_and(|it| self.host.now().since(it) >= timeout);
         if kind == Kind::Widened || is_stalled {
             return false;
         }

@@ -65,6 +65,7 @@ use wire::log::News;
 pub use apply::{ApplyError, Barrier, Needs, Replica, read_outcome};
 pub use concurrent::join_all;
 pub use confirm::{Confirm, confirm};
+pub use decoded::has_only_viewer_changes;
 pub use denials::{Denials, Denied};
 pub use enlist::leave;
 pub use error::SubmitError;

@@ -70,6 +70,10 @@ impl<W: Fn(LogPosition, &[Bytes]) + Send + Sync + 'static> Machine for Witnessed
         self.applied.apply(entries)
     }
 
+    fn may_be_taken_back(&self, command: &Bytes) -> bool {
+        self.applied.may_be_taken_back(command)
+    }
+
     fn snapshot(&self) -> (u64, Bytes) {
         self.applied.snapshot()
     }

@@ -34,12 +34,11 @@ pub(super) struct Backlog {
 /// Changes of one kind.
 #[derive(Default)]
 pub(super) struct Queue {
-    /// The next batch, and since when it has had a change.
+    /// The next batch.
     next: Pending,
-    next_since: Option<Moment>,
-    /// All batches that were taken and are not applied, and since when the first has had a change.
+    /// All batches that were taken and are not applied, and when the first of them was taken.
     taken: Pending,
-    taken_since: Option<Moment>,
+    taken_at: Option<Moment>,
     /// The numbers of the last batches that were taken, committed, and applied here.
     last_taken: u64,
     last_committed: u64,
@@ -83,11 +82,9 @@ impl Backlog {
             let urls = vec![mark];
             let (distribution, tags, hosts) = (name.clone(), Vec::new(), Vec::new());
             kind = Kind::Widened;
-            self.queue_mut(kind).add(
-                Changed { distribution, urls, tags, hosts },
-                Some(prefix),
-                now,
-            );
+            self.queue_mut(kind)
+                .next
+                .add(Changed { distribution, urls, tags, hosts }, Some(prefix));
             false
         });
         for one in guessed {
@@ -97,10 +94,9 @@ impl Backlog {
             let prefix = self.prefix_of(state, url, (&room, now), &mut widenings);
             let queue = self.queue_mut(if prefix.is_some() { Kind::Widened } else { Kind::Exact });
             queue.next.add_guessed(name.clone(), mark, prefix);
-            queue.next_since.get_or_insert(now);
         }
         if !purge.scopes.is_empty() {
-            self.queue_mut(Kind::Exact).add(Changed::of(state.secret(), &purge), None, now);
+            self.queue_mut(Kind::Exact).next.add(Changed::of(state.secret(), &purge), None);
         }
         let mut widenings: Vec<_> = widenings.into_iter().map(|it| (name.clone(), it)).collect();
         for queue in &mut self.queues {
@@ -108,7 +104,17 @@ impl Backlog {
                 widenings.push((whole, Widening::Site));
             }
         }
-        Queued { ticket: Ticket { kind, batch: self.queue(kind).last_taken + 1 }, widenings }
+        Queued { ticket: self.next_ticket(kind), widenings }
+    }
+
+    /// The ticket of a change of this kind that is queued now.
+    pub(super) fn next_ticket(&self, kind: Kind) -> Ticket {
+        Ticket { kind, batch: self.queue(kind).next_batch() }
+    }
+
+    /// The number of queues with a batch to take.
+    pub(super) fn waiting_batches(&self) -> usize {
+        self.queues.iter().filter(|queue| queue.has_next()).count()
     }
 
     /// The prefix under which a URL is logged. One that has a record already needs none.
@@ -157,7 +163,7 @@ impl Backlog {
 
     /// Whether no change is pending.
     pub(super) fn is_empty(&self) -> bool {
-        self.queues.iter().all(|queue| queue.oldest().is_none())
+        self.queues.iter().all(|queue| !queue.has_next() && queue.taken_at.is_none())
     }
 
     /// Whether the log has every change.
@@ -179,9 +185,9 @@ impl Backlog {
 }
 
 impl Queue {
-    fn add(&mut self, changed: Changed, prefix: Option<Prefix>, now: Moment) {
-        self.next.add(changed, prefix);
-        self.next_since.get_or_insert(now);
+    /// The number of the next batch.
+    pub(super) fn next_batch(&self) -> u64 {
+        self.last_taken + 1
     }
 
     /// Whether there is a batch to take.
@@ -190,13 +196,13 @@ impl Queue {
     }
 
     /// Takes the next batch. Its changes stay pending until [`Queue::note_applied`].
-    pub(super) fn take(&mut self, secret: &Secret) -> Batch {
+    pub(super) fn take(&mut self, secret: &Secret, now: Moment) -> Batch {
         let next = mem::take(&mut self.next);
         let batch = Batch { commands: next.commands(secret), changed_once: next.changed_once() };
         self.taken.merge(next);
         // This only makes more requests wait here: the commands are made already.
         self.taken.shrink();
-        self.taken_since = self.taken_since.or(self.next_since.take());
+        self.taken_at.get_or_insert(now);
         self.last_taken += 1;
         batch
     }
@@ -208,7 +214,7 @@ impl Queue {
 
     /// Notes that all batches that were taken are applied here, the last one at `position`.
     pub(super) fn note_applied(&mut self, position: LogPosition, once: BTreeSet<DistributionName>) {
-        (self.taken, self.taken_since) = Default::default();
+        (self.taken, self.taken_at) = Default::default();
         (self.last_applied, self.applied) = (self.last_taken, Some((position, once)));
     }
 
@@ -217,9 +223,9 @@ impl Queue {
         batch <= self.last_applied
     }
 
-    /// When the oldest pending change was queued.
-    pub(super) fn oldest(&self) -> Option<Moment> {
-        self.taken_since.or(self.next_since)
+    /// When the oldest batch that is not applied here was taken.
+    pub(super) fn taken_at(&self) -> Option<Moment> {
+        self.taken_at
     }
 
     /// The place in the log of a change in this batch, if that is the last one applied.

@@ -6,14 +6,17 @@ use std::time::Duration;
 use control::{Command, CommandId};
 use futures_util::future::{Either, join, select};
 use model::limits::{CHANGES_INTERVAL, CHANGES_WIDENED_INTERVAL_MAX, PURGE_WAIT};
-use model::{Level, LogPosition};
+use model::{Level, LogPosition, Moment};
 
+use super::Gathered;
 use super::backlog::{Batch, Kind};
 use crate::Follow;
 use crate::concurrent::join_all;
 use crate::error::SubmitError;
 use crate::submit::submit;
 
+/// The time from the start of a batch to that of the next, unless that is urgent.
+pub(super) const USUAL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a command is sent again that the leader has not taken.
 const RETRY: Duration = Duration::from_secs(1);
 /// How long the next batch waits for this node to apply the last one. A node that cannot follow the
@@ -44,12 +47,19 @@ pub(crate) async fn flush(node: &Follow, timeout: Duration) -> bool {
 
 async fn drain(node: &Follow, kind: Kind) {
     let gathered = &node.gathered;
+    let mut allowed_at = Moment::START;
+    let mut due_at = Moment::START;
     loop {
         gathered.queued.until(|| gathered.read().queue(kind).has_next().then_some(())).await;
+        // For widened changes, the second wait is always the longer one.
+        pause(node, due_at, Gathered::is_urgent).await;
+        pause(node, allowed_at, |_| false).await;
         let secret = *node.replica.state().secret();
+        let now = node.host.now();
         let Batch { commands, changed_once } =
-            gathered.update(|backlog| backlog.queue_mut(kind).take(&secret));
-        let next_at = node.host.now().plus(interval(node, kind, commands.len()));
+            gathered.update(|backlog| backlog.queue_mut(kind).take(&secret, now));
+        allowed_at = now.plus(shortest_interval(node, kind, commands.len()));
+        due_at = now.plus(USUAL_INTERVAL);
         let positions = join_all(commands.into_iter().map(|command| commit(node, command))).await;
         gathered.update(|backlog| backlog.queue_mut(kind).note_committed());
         gathered.progressed.notify();
@@ -58,12 +68,11 @@ async fn drain(node: &Follow, kind: Kind) {
             gathered.update(|backlog| backlog.queue_mut(kind).note_applied(position, changed_once));
             gathered.progressed.notify();
         }
-        pause(node, node.left_until(next_at)).await;
     }
 }
 
-/// The time from the start of a batch with so many commands to that of the next.
-fn interval(node: &Follow, kind: Kind, commands: usize) -> Duration {
+/// The shortest time from the start of a batch with so many commands to that of the next.
+fn shortest_interval(node: &Follow, kind: Kind, commands: usize) -> Duration {
     match kind {
         Kind::Exact => CHANGES_INTERVAL,
         Kind::Widened => {
@@ -92,15 +101,19 @@ async fn commit(node: &Follow, command: Command) -> Option<LogPosition> {
 async fn is_applied_in_time(node: &Follow, kind: Kind, position: LogPosition) -> bool {
     let gathered = &node.gathered;
     let next_is_due = async {
-        pause(node, APPLY_TIMEOUT).await;
+        pause(node, node.host.now().plus(APPLY_TIMEOUT), |_| false).await;
         gathered.queued.until(|| gathered.read().queue(kind).has_next().then_some(())).await;
     };
     let (applied, next_is_due) = (pin!(node.replica.reach(position)), pin!(next_is_due));
     matches!(select(applied, next_is_due).await, Either::Left(_))
 }
 
-/// Waits for `time`, unless the node retires.
-async fn pause(node: &Follow, time: Duration) {
-    let retired = node.gathered.queued.until(|| node.has_retired().then_some(()));
-    select(retired, node.host.sleep(time)).await;
+/// Waits until `end`, unless the node retires or `ends_early` holds.
+async fn pause(node: &Follow, end: Moment, ends_early: fn(&Gathered) -> bool) {
+    let gathered = &node.gathered;
+    let left = node.left_until(end);
+    if !left.is_zero() {
+        let early = || (node.has_retired() || ends_early(gathered)).then_some(());
+        select(gathered.queued.until(early), node.host.sleep(left)).await;
+    }
 }

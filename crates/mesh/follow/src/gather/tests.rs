@@ -13,9 +13,10 @@ use parking_lot::Mutex;
 use wire::codec;
 use wire::log::Entry;
 
+use super::commit::USUAL_INTERVAL;
 use super::*;
 use crate::tests::in_group;
-use crate::{Group, Host, ProposeError, Replica, Role, batch};
+use crate::{Group, Host, ProposeError, Replica, Role, batch, has_only_viewer_changes};
 
 const TICK: Duration = Duration::from_millis(10);
 
@@ -115,7 +116,7 @@ impl Edge {
         for name in &others {
             edge.change(name, "/");
         }
-        edge.pass(CHANGES_INTERVAL * 2);
+        edge.pass(USUAL_INTERVAL * 2);
         edge
     }
 
@@ -192,10 +193,92 @@ fn steady_changes_make_one_log_entry_per_interval() {
         edge.change("shop", &format!("/{number}"));
         edge.pass(TICK);
     }
-    edge.pass(CHANGES_INTERVAL);
-    let entries = u128::from(edge.end().index() - before.index());
-    assert_eq!(entries, (TICK * 1_000).as_millis() / CHANGES_INTERVAL.as_millis() + 1);
+    edge.pass(TICK);
+    assert_eq!(edge.end().index() - before.index(), 11, "in ten seconds");
     assert!((0..1_000).all(|number| edge.is_old("shop", &format!("/{number}"), before)));
+}
+
+#[test]
+fn first_change_is_logged_at_once_and_the_next_within_a_second() {
+    let mut edge = Edge::with_sites(0);
+    let before = edge.end();
+    edge.change("shop", "/a");
+    edge.pass(TICK);
+    assert!(edge.is_old("shop", "/a", before));
+    edge.change("shop", "/b");
+    edge.pass(Duration::from_secs(1) - TICK);
+    assert!(!edge.is_old("shop", "/b", before) && edge.pending("/b").is_some());
+    edge.pass(TICK);
+    assert!(edge.is_old("shop", "/b", before) && !edge.node.has_pending_changes());
+}
+
+#[test]
+fn awaited_changes_are_logged_at_once_up_to_ten_times_a_second() {
+    let mut edge = Edge::with_sites(0);
+    let node = edge.node.clone();
+    edge.change("shop", "/a");
+    edge.pass(TICK);
+    let ticket = edge.change("shop", "/b").ticket;
+    edge.pass(CHANGES_INTERVAL * 2);
+    let mut wait = pin!(node.await_change(ticket, CHANGES_WAIT));
+    assert!(poll(&mut wait).is_pending());
+    edge.pass(TICK);
+    assert_eq!(poll(&mut wait), Poll::Ready(true));
+
+    let mut wait = pin!(node.await_change(edge.change("shop", "/c").ticket, CHANGES_WAIT));
+    assert!(poll(&mut wait).is_pending());
+    edge.pass(CHANGES_INTERVAL - TICK);
+    assert!(poll(&mut wait).is_pending());
+    edge.pass(TICK);
+    assert_eq!(poll(&mut wait), Poll::Ready(true));
+
+    edge.change("shop", "/d");
+    edge.pass(CHANGES_INTERVAL * 2);
+    assert!(edge.pending("/d").is_some(), "nobody waits for it");
+}
+
+#[test]
+fn delay_of_a_batch_does_not_count_as_a_stalled_log() {
+    let mut edge = Edge::with_sites(0);
+    let node = edge.node.clone();
+    edge.change("shop", "/a");
+    edge.pass(TICK);
+    edge.lags = true;
+    let ticket = edge.change("shop", "/b").ticket;
+    edge.pass(USUAL_INTERVAL + CHANGES_INTERVAL);
+    let mut wait = pin!(node.await_change(ticket, CHANGES_WAIT));
+    assert!(poll(&mut wait).is_pending());
+    edge.lags = false;
+    edge.pass(TICK);
+    assert_eq!(poll(&mut wait), Poll::Ready(true));
+}
+
+#[test]
+fn purge_of_a_tag_is_not_delayed() {
+    let mut edge = Edge::with_sites(0);
+    edge.change("shop", "/a");
+    edge.pass(CHANGES_INTERVAL);
+    let before = edge.end();
+    let scopes = vec![Scope::Tag(model::Tag::parse("pages").unwrap())];
+    let distribution = "shop".parse().unwrap();
+    change(&edge.node, &Invalidation { distribution, scopes, effect: Effect::Hard }, &[]);
+    edge.pass(TICK);
+    assert!(edge.end() > before && !edge.node.has_pending_changes());
+}
+
+#[test]
+fn entry_with_any_other_command_is_not_one_of_viewer_changes() {
+    // The leader adds a command of its own to its first entry.
+    let mut edge = Edge::with_sites(1);
+    edge.change("shop", "/a");
+    edge.pass(TICK);
+    let entries = edge.voters.entries.lock();
+    let [configuration, _, change] = &entries[..] else { panic!("{} entries", entries.len()) };
+    let both = [change, configuration].map(|it| Entry::decode(it).unwrap().0).concat();
+    assert!(has_only_viewer_changes(change));
+    for other in [configuration, &Entry(both).encode(), &Bytes::from("unreadable")] {
+        assert!(!has_only_viewer_changes(other));
+    }
 }
 
 #[test]
@@ -270,7 +353,7 @@ fn urls_with_nothing_in_common_cost_their_site_its_oldest_copies() {
         edge.pass(TICK);
     }
     assert_eq!(edge.node.widenings(), [0, 0, 1]);
-    let recent = LogPosition::new(0, edge.end().index() - 50);
+    let recent = LogPosition::new(0, edge.end().index() - 5);
     assert!(edge.is_old("shop", "/page", before) && !edge.is_old("shop", "/page", recent));
     assert!(!edge.is_old("site0", "/page", before));
 }
