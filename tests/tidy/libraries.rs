@@ -92,7 +92,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("utoipa", &["admin", "manage", "model", "node", "wire"]),
     ("utoipa-axum", &["admin"]),
     ("x509-parser", &["gateway", "http-core", "lint", "origins", "sitefile", "transport"]),
-    ("zstd", &["encoding"]),
+    ("zstd", &["encoding", "transport"]),
 ];
 
 #[test]

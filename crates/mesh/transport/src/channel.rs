@@ -172,6 +172,11 @@ impl Sender {
         self.first = Some(kind.byte());
     }
 
+    /// Keeps its priority, however many bytes it sends.
+    pub(crate) fn keep_priority(&mut self) {
+        self.urgent_bytes = None;
+    }
+
     /// Lets the peer know of the stream before its first frame.
     pub(crate) async fn announce(&mut self) -> Result<(), LinkError> {
         self.queue(&PADDING, &[]);

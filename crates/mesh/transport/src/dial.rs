@@ -21,10 +21,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, warn};
-use wire::hello::{Kind, Lane};
+use wire::hello::Lane;
 
 use crate::credit::{self, Outbox};
 use crate::error::{LinkError, Refused};
+use crate::gossip::GossipSender;
 use crate::greet::{self, Acquaintance};
 use crate::identity::{COMMON_NAME, PeerIdentity, canonical};
 use crate::presence::Presence;
@@ -259,14 +260,19 @@ impl Dialler {
     }
 
     async fn deliver(self: Arc<Self>, to: SocketAddr, mut messages: mpsc::Receiver<Bytes>) {
+        let mut stream: Option<GossipSender> = None;
         while let Some(message) = messages.recv().await {
-            let sent = match self.link(to, Lane::Control, None).await {
-                Ok(link) => link.cast(Kind::Gossip, message).await,
+            if let Some(stream) = &mut stream
+                && stream.send(&message).await.is_ok()
+            {
+                continue;
+            }
+            let opened = match self.link(to, Lane::Control, None).await {
+                Ok(link) => GossipSender::open(&link, message).await,
                 Err(error) => Err(error),
             };
-            if let Err(error) = sent {
-                debug!(%to, %error, "gossip dropped");
-            }
+            stream =
+                opened.inspect_err(|error| debug!(%to, %error, "gossip dropped")).ok().flatten();
         }
     }
 }

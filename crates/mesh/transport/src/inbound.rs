@@ -7,7 +7,7 @@ use std::iter;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use model::limits::{CASTS_MAX, GOSSIP_BYTES_MAX, GUESTS_MAX, HANDSHAKE, STREAMS_MAX};
+use model::limits::{CASTS_MAX, GUESTS_MAX, HANDSHAKE, STREAMS_MAX};
 use quinn::{Connection, ConnectionError, Endpoint, Incoming, RecvStream};
 use tokio::select;
 use tokio::sync::Semaphore;
@@ -29,7 +29,7 @@ use crate::presence::{Left, Presence};
 use crate::service::Service;
 use crate::tunnel::Applicant;
 use crate::window::Budget;
-use crate::{code, tls};
+use crate::{code, gossip, tls};
 
 /// Streams that share a task, and so one thread: about a millisecond of work.
 const BATCH_STREAMS_MAX: usize = 16;
@@ -220,12 +220,11 @@ impl Host {
         let heard = async {
             let kind = receiver.kind().await?;
             self.admit(&guest, kind).map_err(|Refused(reason)| LinkError::Refused(reason))?;
-            let message = receiver.message().await?;
-            if kind.shape() != Shape::Cast || message.len() > GOSSIP_BYTES_MAX {
+            if kind.shape() != Shape::Cast {
                 return Err(LinkError::Malformed);
             }
-            self.service.cast(guest.peer.clone(), message);
-            Ok(())
+            let deliver = |message| self.service.cast(guest.peer.clone(), message);
+            gossip::receive(receiver, &guest.peer, deliver).await
         };
         if let Err(error) = heard.await {
             debug!(peer = %guest.peer.name, %error, "message dropped");

@@ -31,6 +31,7 @@ mod greet;
 mod enrol;
 pub mod ping;
 
+mod gossip;
 mod pulse;
 mod slot;
 

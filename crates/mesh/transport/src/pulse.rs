@@ -13,7 +13,7 @@ use bytes::Bytes;
 use model::limits::{PULSE_AFTER, PULSE_PATIENCE, PULSE_TICK};
 use model::test_switches::scaled;
 use quinn::Connection;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 
 /// The content of such a datagram. It is not read: only its acknowledgement matters.
@@ -28,6 +28,8 @@ pub(crate) struct Pulse {
     silence: watch::Sender<Silence>,
     /// Whether it watches also while no stream waits.
     is_continuous: bool,
+    /// Signals that a stream has begun to wait.
+    subscribed: Notify,
 }
 
 /// Tells a waiting stream when the peer is silent.
@@ -38,7 +40,7 @@ pub(crate) struct Listener {
 
 impl Pulse {
     pub(crate) fn new() -> Pulse {
-        Pulse { silence: watch::Sender::new(None), is_continuous: false }
+        Pulse { silence: watch::Sender::new(None), is_continuous: false, subscribed: Notify::new() }
     }
 
     /// One for a connection whose streams outlast a silence, and must not be opened during one.
@@ -48,7 +50,11 @@ impl Pulse {
 
     /// What a stream needs to end at a silence, if it is to.
     pub(crate) fn listener(&self) -> Option<Listener> {
-        (!self.is_continuous).then(|| Listener { silence: self.silence.subscribe() })
+        (!self.is_continuous).then(|| {
+            let listener = Listener { silence: self.silence.subscribe() };
+            self.subscribed.notify_one();
+            listener
+        })
     }
 
     pub(crate) fn is_silent(&self) -> bool {
@@ -65,7 +71,9 @@ impl Pulse {
             if !self.is_continuous && self.silence.receiver_count() == 0 {
                 // Whoever waits next finds out anew: the peer may be back by then.
                 self.silence.send_replace(None);
-                ear = Ear::default();
+                self.subscribed.notified().await;
+                ear = Ear { packets: connection.stats().udp_rx.datagrams, quiet: Duration::ZERO };
+                last = Instant::now();
                 continue;
             }
             let packets = connection.stats().udp_rx.datagrams;
@@ -185,6 +193,23 @@ mod tests {
                 let silence = pulse.listener().unwrap().silence().now_or_never();
                 assert_eq!(silence, None, "nobody has waited since");
             } => {}
+        }
+    }
+
+    #[tokio::test]
+    async fn a_stream_that_waits_after_an_idle_time_has_its_peer_probed() {
+        let pair = pair().await;
+        let pulse = Pulse::new();
+        let probed = async {
+            sleep(PULSE_TICK * 3).await;
+            let _listener = pulse.listener();
+            while pair.dialler.stats().frame_tx.datagram == 0 {
+                sleep(PULSE_TICK).await;
+            }
+        };
+        tokio::select! {
+            never = pulse.listen(&pair.dialler) => match never {},
+            probed = tokio::time::timeout(Duration::from_secs(20), probed) => probed.unwrap(),
         }
     }
 

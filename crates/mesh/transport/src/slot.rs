@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use wire::hello::Kind;
 
-use crate::channel::{Channel, Sender};
+use crate::channel::Channel;
 use crate::code;
 use crate::credit::Outbox;
 use crate::error::LinkError;
@@ -69,14 +69,6 @@ impl Link {
             end = reporting => end,
             never = listening => match never {},
         }
-    }
-
-    /// Sends one message that has no answer.
-    pub(crate) async fn cast(&self, kind: Kind, message: Bytes) -> Result<(), LinkError> {
-        let stream = self.connection.open_uni().await.map_err(LinkError::Lost)?;
-        let mut sender = Sender::new(stream);
-        sender.begin(kind);
-        sender.message(message).await
     }
 }
 

@@ -44,6 +44,9 @@ pub(crate) const DATAGRAM_BYTES_MAX: u16 = 6_500;
 /// acknowledgements cannot wait for the next question or answer, and cost a datagram of their own.
 const UNACKNOWLEDGED_MAX: u32 = 9;
 const ACK_DELAY_MAX: Duration = Duration::from_millis(5);
+/// The dialling side's keep-alive shows both that the other lives, so the accepting side sends its
+/// own only if that is overdue.
+const ACCEPTOR_KEEP_ALIVE: Duration = KEEP_ALIVE.saturating_add(Duration::from_millis(250));
 
 /// The settings of the accepting side.
 pub(crate) fn accepting(credentials: &Credentials) -> Result<ServerConfig, TransportError> {
@@ -65,6 +68,7 @@ pub(crate) fn accepting(credentials: &Credentials) -> Result<ServerConfig, Trans
     transport.receive_window(GREETING_WINDOW_BYTES.into());
     // The shorter timeout of both sides counts, so this one only for connectors (RFC 9000 §10.1).
     transport.max_idle_timeout(TUNNEL_IDLE.try_into().ok());
+    transport.keep_alive_interval(Some(ACCEPTOR_KEEP_ALIVE));
     config.transport_config(Arc::new(transport));
     Ok(config)
 }

@@ -6,8 +6,9 @@ use bytes::Bytes;
 use model::limits::{CASTS_QUEUED_MAX, FRAME_BYTES_MAX, GOSSIP_BYTES_MAX};
 use model::{Tier, Tiers};
 use wire::hello::Kind;
+use wire::protocol::Protocols;
 
-use super::fixture::{Event, Mesh, Node, certify};
+use super::fixture::{Event, Mesh, Node, anywhere, certify};
 use crate::{LinkError, Target};
 
 const LONG: Duration = Duration::from_secs(20);
@@ -162,6 +163,44 @@ async fn gossip_arrives_with_its_sender_up_to_the_limit() {
     assert_eq!(two.events.recv().await, admitted);
     let message = Bytes::from(vec![2; GOSSIP_BYTES_MAX]);
     assert!(two.events.recv().await == Some(Event::Cast(name, message)));
+}
+
+/// Has `message` sent from one node to the other, and returns whether that opened a stream.
+async fn gossip_opens_stream(from: &Node, to: &mut Node, message: &'static str) -> bool {
+    from.links.cast(to.links.local_addr(), message.into());
+    let mut has_opened = false;
+    loop {
+        match to.events.recv().await.unwrap() {
+            Event::Cast(_, heard) => break assert_eq!(heard, message),
+            event => has_opened |= matches!(event, Event::Admitted(_, Kind::Gossip)),
+        }
+    }
+    has_opened
+}
+
+#[tokio::test]
+async fn gossip_has_one_stream_for_each_connection() {
+    let mesh = Mesh::new();
+    let one = mesh.node("one");
+    let mut two = mesh.node("two");
+    for _ in 0..2 {
+        assert!(gossip_opens_stream(&one, &mut two, "the first message").await);
+        assert!(!gossip_opens_stream(&one, &mut two, "the first message, and more").await);
+        one.links.reconnect();
+    }
+}
+
+#[tokio::test]
+async fn gossip_with_the_last_release_has_one_stream_for_each_message() {
+    let mesh = Mesh::new();
+    let mut new = mesh.node("new");
+    let credentials = certify(&mesh.authority, "shoal://m/eu/old?tiers=edge");
+    let protocols = Protocols::up_to(model::protocol::OLDEST).unwrap();
+    let mut old = mesh.bind_speaking(credentials, 1, anywhere(), protocols).unwrap();
+    for message in ["first", "second"] {
+        assert!(gossip_opens_stream(&new, &mut old, message).await);
+        assert!(gossip_opens_stream(&old, &mut new, message).await);
+    }
 }
 
 #[tokio::test]

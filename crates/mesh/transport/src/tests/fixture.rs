@@ -195,8 +195,18 @@ impl Mesh {
         instance: u64,
         listen: SocketAddr,
     ) -> Result<Node, TransportError> {
+        self.bind_speaking(credentials, instance, listen, Protocols::ALL)
+    }
+
+    pub(crate) fn bind_speaking(
+        &self,
+        credentials: Credentials,
+        instance: u64,
+        listen: SocketAddr,
+        protocols: Protocols,
+    ) -> Result<Node, TransportError> {
         let (tell, events) = mpsc::unbounded_channel();
-        let (instance, protocols) = (Instance(instance), Protocols::ALL);
+        let instance = Instance(instance);
         let credentials = Arc::new(credentials);
         let local = Local {
             credentials,
