@@ -33,7 +33,9 @@ pub fn upkeep(world: Arc<World>) -> BoxFuture<'static, ()> {
 async fn judge_peers(world: &Arc<World>) {
     loop {
         let due = world.host.now().plus(TICK);
-        world.host.sleep(TICK).await;
+        // A shared tick may come early, and so hide a delay for which peers would be blamed.
+        let has_peers = world.members.mesh().view.members().len() > 1;
+        if has_peers { world.host.sleep(TICK) } else { world.host.tick(TICK) }.await;
         let now = world.host.now();
         if now.since(due) > TICK_DELAY_MAX {
             world.outliers.discard_interval();
@@ -75,7 +77,7 @@ async fn watch_owners(world: &World) {
     let mut known = shields(world);
     while world.tiers.may_vote() {
         let due = world.host.now().plus(TICK);
-        world.host.sleep(TICK).await;
+        world.host.tick(TICK).await;
         let now = world.host.now();
         world.fills.searches.observe(&world.members.mesh(), now);
         let shields = shields(world);

@@ -90,7 +90,7 @@ impl Pages {
 pub fn prefetch_pages(edge: Arc<Edge>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         loop {
-            edge.world.host.sleep(TICK).await;
+            edge.world.host.tick(TICK).await;
             start_due(&edge);
         }
     })

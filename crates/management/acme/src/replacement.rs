@@ -35,7 +35,7 @@ pub async fn follow_directory(client: &Client, record: &Path) {
             }
             known = present;
         }
-        sleep(POLL).await;
+        client.follow.host.tick(POLL).await;
     }
 }
 

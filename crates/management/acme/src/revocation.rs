@@ -10,7 +10,6 @@ use control::acme::Change;
 use control::orders::next;
 use instant_acme::{Error, RevocationReason, RevocationRequest};
 use rustls::pki_types::CertificateDer;
-use tokio::time::sleep;
 
 use crate::Client;
 use crate::account::account;
@@ -27,7 +26,7 @@ const RETRY: Duration = Duration::from_secs(10 * 60);
 pub async fn keep_revoking(client: &Client) {
     let mut pause = LOOK;
     loop {
-        sleep(pause).await;
+        client.follow.host.tick(pause).await;
         pause = LOOK;
         let state = Arc::clone(&client.follow.replica.state());
         if next::revocable(&state).next().is_none() || !is_on_duty(client) {

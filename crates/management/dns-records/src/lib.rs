@@ -71,7 +71,7 @@ impl DnsRecords {
         let Ports { host, mesh, .. } = &self.ports;
         let ticks = async {
             loop {
-                host.sleep(TICK).await;
+                host.tick(TICK).await;
                 self.tick();
             }
         };
@@ -82,7 +82,7 @@ impl DnsRecords {
                     true => self.probes.ask(writes),
                     false => self.probes.forget(),
                 }
-                host.sleep(PROBE_PAUSE).await;
+                host.tick(PROBE_PAUSE).await;
             }
         };
         join(ticks, probes).await.0

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
-use std::thread::{self, JoinHandle};
+use std::thread::{self, JoinHandle, Thread};
 use std::time::Duration;
 
 use model::Moment;
@@ -27,6 +27,8 @@ use crate::writer::{Sink, Writer};
 const ROUND: Duration = Duration::from_millis(50);
 /// Rounds until lines are in their file.
 const ROUNDS_TO_FLUSH: u32 = 20;
+/// Rounds without requests after which there is only one for each flush, until the next request.
+const ROUNDS_TO_IDLE: u32 = 20;
 /// How often the directory's size is checked.
 const TIDY: Duration = Duration::from_secs(60);
 /// One file is compressed at a time for so many CPUs.
@@ -51,6 +53,7 @@ pub struct Options {
 /// Keeps access logs.
 pub struct Keeper {
     shared: Arc<Shared>,
+    writer: Thread,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -61,6 +64,8 @@ struct Shared {
     history: Option<Arc<History>>,
     lost_by_shards: AtomicU64,
     lost_by_disk: AtomicU64,
+    /// Whether the next request must wake the thread that merges.
+    is_idle: AtomicBool,
     is_over: AtomicBool,
 }
 
@@ -84,13 +89,14 @@ impl Keeper {
             history,
             lost_by_shards: AtomicU64::new(0),
             lost_by_disk: AtomicU64::new(0),
+            is_idle: AtomicBool::new(false),
             is_over: AtomicBool::new(false),
         });
         let writer = Writer::new(directory, sink, complete);
         let theirs = shared.clone();
         let write = move || theirs.write(writer, now);
         let thread = thread::Builder::new().name("access-log".into()).spawn(write)?;
-        Ok(Keeper { shared, thread: Mutex::new(Some(thread)) })
+        Ok(Keeper { shared, writer: thread.thread().clone(), thread: Mutex::new(Some(thread)) })
     }
 
     /// Counts a request, and has it written down if its distribution has a log. It waits for no disk.
@@ -98,6 +104,9 @@ impl Keeper {
         let is_counted = account.viewer.is_some() || account.source != Source::Here;
         if is_counted || account.trace.is_some() {
             self.shared.shards.own().add(account, self.shared.traffic.is_watched());
+            if self.shared.is_idle.load(Relaxed) && self.shared.is_idle.swap(false, Relaxed) {
+                self.writer.unpark();
+            }
         }
     }
 
@@ -131,17 +140,26 @@ impl Keeper {
 impl Shared {
     fn write(&self, mut writer: Writer, now: fn() -> (Moment, Duration)) {
         let (mut rounds, mut load, mut before) = (0, Load::default(), now().0);
+        let mut empty_rounds = 0;
         loop {
+            // Before the shards are locked: a request is either in this round, or sees the flag.
+            self.is_idle.store(empty_rounds == ROUNDS_TO_IDLE, Relaxed);
+            empty_rounds += 1;
             let is_over = self.is_over.load(Relaxed);
             let (moment, wall) = now();
             for (sums, logged) in self.shards.take((moment, wall)) {
+                if !sums.sites.is_empty() {
+                    empty_rounds = 0;
+                }
                 self.traffic.add(&sums);
                 self.samples.add(&sums);
                 self.history.iter().for_each(|history| history.add(&sums));
                 self.lost_by_shards.fetch_add(logged.lost, Relaxed);
                 writer.add(&sums, logged);
             }
-            rounds += 1;
+            let pause_rounds = if empty_rounds > ROUNDS_TO_IDLE { ROUNDS_TO_FLUSH } else { 1 };
+            empty_rounds = empty_rounds.min(ROUNDS_TO_IDLE);
+            rounds += pause_rounds;
             if rounds >= ROUNDS_TO_FLUSH || writer.is_full() || is_over {
                 rounds = 0;
                 self.flush(&mut writer, wall);
@@ -153,7 +171,7 @@ impl Shared {
             if is_over {
                 return;
             }
-            thread::park_timeout(ROUND);
+            thread::park_timeout(ROUND * pause_rounds);
         }
     }
 

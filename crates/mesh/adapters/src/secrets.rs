@@ -51,7 +51,7 @@ pub async fn keep(node: Node, secret: Arc<dyn VoterSecret>) {
             }
         }
         let changed = pin!(roles.wait_for(|now| now.voters != role.voters));
-        select(changed, node.follow.host.sleep(INTERVAL)).await;
+        select(changed, node.follow.host.tick(INTERVAL)).await;
     }
 }
 

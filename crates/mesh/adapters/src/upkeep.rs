@@ -66,6 +66,6 @@ async fn publish(node: Node, count: impl Fn(&mut Facts) + Send) {
             follow.hear_of(heads.max().unwrap_or_default());
         }
         gossip.publish(&facts);
-        follow.host.sleep(PUBLISH).await;
+        follow.host.tick(PUBLISH).await;
     }
 }

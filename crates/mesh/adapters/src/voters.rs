@@ -15,7 +15,7 @@ pub(crate) async fn look_after(node: Node, rules: Rules) {
     let group = node.group.clone();
     let host = node.follow.host.clone();
     let roster = Roster { node, seen: Mutex::default() };
-    autopilot::run(group, Arc::new(roster), rules, move || host.now()).await;
+    autopilot::run(group, Arc::new(roster), rules, || host.now(), |it| host.tick(it)).await;
 }
 
 /// The roster for the autopilot: which nodes may vote, which are alive, and since when.

@@ -223,6 +223,14 @@ impl Group {
         self.raft().metrics().borrow_watched().last_log_index
     }
 
+    /// A group of one needs no timer for heartbeats. The autopilot calls this in each round, which
+    /// is sooner than a new voter would call an election.
+    pub(crate) fn stop_heartbeats_if_alone(&self) {
+        let role = self.role();
+        let is_alone = role.voters == [self.me()] && role.learners.is_empty();
+        self.raft().runtime_config().heartbeat(!is_alone);
+    }
+
     /// Keeps voting, but never becomes a candidate again while the process runs.
     pub fn stand_aside(&self) {
         self.inner.stands_aside.store(true, Ordering::Release);

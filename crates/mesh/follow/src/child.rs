@@ -30,6 +30,8 @@ const SILENCE: Duration = Duration::from_millis(1_750);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between two tries when no parent is available.
 const RETRY: Duration = Duration::from_millis(100);
+/// The same while this node leads and applies nothing.
+const LEADER_RETRY: Duration = Duration::from_secs(1);
 /// How often the choice of parent is checked while following one.
 const RECONSIDER: Duration = Duration::from_secs(2);
 /// How long a node may wait for its disk before it leaves its parent.
@@ -63,7 +65,7 @@ async fn follow_parents(node: &Follow, has_parent: &AtomicBool) {
         let next = parents.iter().find(|parent| !avoid.contains(parent)).cloned();
         let Some(parent) = next else {
             avoid.clear();
-            run_while(node.host.sleep(RETRY), &mut former).await;
+            run_while(pause(node).boxed(), &mut former).await;
             continue;
         };
         match run_while(follow_one(node, &parent, has_parent).boxed(), &mut former).await {
@@ -79,6 +81,17 @@ async fn follow_parents(node: &Follow, has_parent: &AtomicBool) {
             }
         }
     }
+}
+
+/// Waits until a parent may be available. A leader needs none, and one that has been replaced
+/// notices that with the next entry at the latest.
+async fn pause(node: &Follow) {
+    let seen = node.replica.applied();
+    let has_applied = || (node.replica.applied() != seen).then_some(());
+    while node.group.role().leads && has_applied().is_none() {
+        select(node.replica.changed().until(has_applied), node.host.tick(LEADER_RETRY)).await;
+    }
+    node.host.sleep(RETRY).await;
 }
 
 async fn drain(mut incoming: Incoming) {

@@ -32,7 +32,7 @@ pub(crate) async fn preside(node: &Follow) {
         if rounds.len() < ROUNDS_PER_LEASE as usize {
             rounds.push(round(node, role.term, lease).boxed());
         }
-        run_while(node.host.sleep(lease / ROUNDS_PER_LEASE), &mut rounds).await;
+        run_while(node.host.tick(lease / ROUNDS_PER_LEASE), &mut rounds).await;
         node.look_for_fenced();
     }
 }

@@ -49,8 +49,8 @@ pub async fn order_certificates(node: &Follow, client: &dyn AcmeClient) {
     let (mut watch, mut first_issued) = (Watch::default(), FirstIssued::default());
     let mut running: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
     loop {
-        let part = u32::try_from(node.host.dice() % 16).unwrap_or_default();
-        run_while(node.host.sleep(LOOK + LOOK * part / 16), &mut running).await;
+        let part = u32::try_from(node.host.dice() % 3).unwrap_or_default();
+        run_while(node.host.tick(LOOK + LOOK * part / 2), &mut running).await;
         let now = Now { date: client.date(), moment: node.host.now() };
         let take = {
             let state = node.replica.state();

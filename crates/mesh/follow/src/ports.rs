@@ -21,6 +21,10 @@ pub trait Host: Send + Sync {
     fn now(&self) -> Moment;
     /// Waits for `time`.
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
+    /// The same, between the rounds of a loop that polls. It may end early, together with others.
+    fn tick(&self, interval: Duration) -> BoxFuture<'static, ()> {
+        self.sleep(interval)
+    }
     /// A random number that nobody can guess.
     fn dice(&self) -> u128;
     /// Whether viewers ask so much that their hits would have to wait for other work.

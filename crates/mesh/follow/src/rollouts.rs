@@ -23,7 +23,7 @@ use crate::submit::submit;
 pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64) {
     let mut seen_since = BTreeMap::new();
     loop {
-        node.host.sleep(REVIEW_INTERVAL).await;
+        node.host.tick(REVIEW_INTERVAL).await;
         let state = node.replica.state().clone();
         if !node.group.role().leads || !state.has_rollouts() {
             seen_since.clear();

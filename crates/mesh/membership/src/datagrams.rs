@@ -69,6 +69,11 @@ impl DatagramSocket {
         DatagramSocket { datagrams, inbox, beginnings, recent, digest, warned_at: None }
     }
 
+    /// Waits for a message and drops it. Its sender repeats it in the next round.
+    pub(crate) async fn skip_message(&self) {
+        self.inbox.lock().await.recv().await;
+    }
+
     /// Decodes a peer's message, without the runs for which this node's digest has no room.
     fn read(&mut self, message: &[u8]) -> Result<ChitchatMessage, Malformed> {
         let now = Instant::now();

@@ -59,6 +59,7 @@ pub(crate) struct Life {
 
 /// Runs chitchat, and restarts it for ever.
 pub(crate) async fn keep_alive(mut life: Life) {
+    life.wait_for_peer().await;
     let mut lives = JoinSet::new();
     let mut pause = life.options.interval;
     loop {
@@ -81,6 +82,26 @@ pub(crate) async fn keep_alive(mut life: Life) {
 }
 
 impl Life {
+    /// Returns once there is a seed, another member or a message. Until then, rounds would only
+    /// wake a lone node.
+    async fn wait_for_peer(&self) {
+        let Options { name, address, seeds, .. } = &self.options;
+        let has_peer = || {
+            let has_member = self.replica.state().roster().any(|member| member.name != *name);
+            (has_member || seeds.iter().any(|seed| seed != address)).then_some(())
+        };
+        let mut own = self.own.clone();
+        loop {
+            tokio::select! {
+                biased;
+                () = self.replica.changed().until(has_peer) => return,
+                () = self.socket.skip_message() => return,
+                // Those who listen read this node's facts too.
+                Ok(()) = own.changed() => self.heard.send_modify(|_| ()),
+            }
+        }
+    }
+
     /// Runs chitchat until it ends, and returns the reason.
     async fn live(mut self) -> anyhow::Result<()> {
         let Options { name, instance, interval: pace, .. } = self.options.clone();

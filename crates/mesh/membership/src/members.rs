@@ -98,7 +98,8 @@ impl Gossip {
         self.heard.borrow().clone()
     }
 
-    /// A receiver for the facts of the other members, which change every round.
+    /// A receiver for the facts of the other members, which change every round. A lone node has no
+    /// rounds: there, it is notified when its own facts change.
     pub fn listen(&self) -> watch::Receiver<Arc<Hearsay>> {
         self.heard.clone()
     }

@@ -245,6 +245,20 @@ async fn members_find_each_other_without_seeds_and_after_any_split() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_lone_node_has_no_rounds_until_another_one_joins() {
+    let town = Town::of(1);
+    let first = town.start(0, 1);
+    let mut heard = first.listen();
+    assert!(timeout(Duration::from_secs(60), heard.changed()).await.is_err());
+    first.publish(&Facts { load: 7, ..Facts::default() });
+    timeout(PATIENCE, heard.changed()).await.expect("its own facts are news").unwrap();
+    town.join(1, 0);
+    let second = town.start(1, 1);
+    until(&second, |heard| heard.get(&name(0)).is_some_and(|it| it.facts.load == 7)).await;
+    until(&first, |heard| live(heard) == 1).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn foreign_bytes_are_dropped_and_gossip_goes_on() {
     let town = Town::of(3);
     let nodes = town.start_all(3).await;

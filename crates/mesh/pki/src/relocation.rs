@@ -46,7 +46,7 @@ pub async fn update_roster(papers: Arc<OwnCertificate>, certifier: Arc<Certifier
     let Certifier { me, follow, links, .. } = &*certifier;
     let mut announced = me.region.clone();
     loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
+        follow.host.tick(CHECK_INTERVAL).await;
         let region = papers.credentials().identity().region.clone();
         let listed = follow.replica.state().member(&me.name).map(|member| member.instance);
         if region == announced || listed != Some(me.instance) {

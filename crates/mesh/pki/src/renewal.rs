@@ -128,7 +128,7 @@ pub async fn keep(papers: Arc<OwnCertificate>, links: Links, certifier: Arc<Cert
                 }
             }
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        Machine.tick(LOOK_EVERY).await;
     }
 }
 

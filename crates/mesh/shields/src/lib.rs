@@ -16,18 +16,17 @@ use placement::regions::NEAR;
 use ports::Members;
 use relay::Relay;
 use tokio::sync::Semaphore;
-use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use wire::origins::{Endpoint, GetFallbacks};
 
 use survey::{Subject, Surveyor};
 
-const TICK: Duration = Duration::from_millis(200);
+const TICK: Duration = Duration::from_millis(250);
 /// Round trips after which a shield is believed to be far. The first RTTs of a connection include
 /// the time that a starting or busy node takes.
 const FAR_ROUND_TRIPS: u32 = 12;
 /// Ticks between two queries for the origins that nodes cannot connect to.
-const FALLBACK_TICKS: u64 = 25;
+const FALLBACK_TICKS: u64 = 20;
 /// Origins that are measured at once.
 const SURVEYS_MAX: usize = 32;
 
@@ -36,7 +35,7 @@ pub async fn keep(follow: Arc<Follow>, relay: Arc<Relay>) {
     let surveyor = Arc::new(Surveyor { follow, relay, turns: Semaphore::new(SURVEYS_MAX) });
     let mut leader = Leader::default();
     loop {
-        sleep(TICK).await;
+        surveyor.follow.host.tick(TICK).await;
         if !surveyor.follow.group.role().leads {
             leader = Leader::default();
             continue;

@@ -2,6 +2,7 @@
 
 mod background;
 pub mod precedence;
+mod tick;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -35,6 +36,12 @@ impl Machine {
         self.wall().duration_since(UNIX_EPOCH).unwrap_or_default()
     }
 
+    /// Waits between the rounds of a loop that polls. A multiple of 250 ms ends on a tick that all
+    /// such loops share, up to 250 ms early.
+    pub fn tick(self, interval: Duration) -> BoxFuture<'static, ()> {
+        tokio::time::sleep_until(tick::deadline(interval)).boxed()
+    }
+
     /// A new id for a command.
     pub fn new_id(self) -> CommandId {
         CommandId::drawn(rand::random(), self.since_1970())
@@ -48,6 +55,10 @@ impl ports::Host for Machine {
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         tokio::time::sleep(time).boxed()
+    }
+
+    fn tick(&self, interval: Duration) -> BoxFuture<'static, ()> {
+        Machine::tick(*self, interval)
     }
 
     fn dice(&self) -> u128 {
@@ -83,6 +94,10 @@ impl follow::Host for Machine {
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         tokio::time::sleep(time).boxed()
+    }
+
+    fn tick(&self, interval: Duration) -> BoxFuture<'static, ()> {
+        Machine::tick(*self, interval)
     }
 
     fn dice(&self) -> u128 {

@@ -60,7 +60,7 @@ pub fn tend(world: Arc<World>) -> BoxFuture<'static, ()> {
                 while running.next().await.is_some() {}
                 pending::<()>().await;
             };
-            select(world.host.sleep(TICK), pin!(work)).await;
+            select(world.host.tick(TICK), pin!(work)).await;
         }
     })
 }

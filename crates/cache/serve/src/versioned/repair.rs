@@ -32,7 +32,7 @@ pub(crate) async fn repair(world: &World) {
     let mut back_off = REPAIR_DELAY;
     let mut refreshed_at = world.host.now();
     while world.tiers.may_vote() {
-        world.host.sleep(TICK).await;
+        world.host.tick(TICK).await;
         let now = world.host.now();
         let running = running_owners(world);
         if running.iter().any(|(name, process)| known.get(name) != Some(process)) {

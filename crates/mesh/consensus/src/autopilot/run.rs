@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{Instance, Moment};
-use tokio::time::MissedTickBehavior;
 
 use super::{Candidate, Learner, Rules, Seats, Step, next_step};
 use crate::error::ChangeError;
@@ -30,17 +29,19 @@ pub trait Roster: Send + Sync + 'static {
 }
 
 /// Runs the autopilot until the future is dropped. `clock` must be the clock of the roster's
-/// moments.
-pub async fn run(
+/// moments. `tick` waits between two rounds.
+pub async fn run<F: Future>(
     group: Group,
     roster: Arc<dyn Roster>,
     rules: Rules,
     clock: impl Fn() -> Moment + Send,
+    tick: impl Fn(Duration) -> F + Send,
 ) {
-    let mut looks = tokio::time::interval(LOOK_EVERY);
-    looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut next_round = tick(Duration::ZERO);
     loop {
-        looks.tick().await;
+        next_round.await;
+        next_round = tick(LOOK_EVERY);
+        group.stop_heartbeats_if_alone();
         group.take_over().await;
         let Some(view) = look(&group, &*roster, rules) else { continue };
         let Some(step) = next_step(clock(), &view) else { continue };
@@ -155,7 +156,15 @@ mod tests {
         let rules = Rules { gone_after: Duration::from_secs(30), lag_max: 8 };
         let pilots: Vec<_> = nodes
             .iter()
-            .map(|node| tokio::spawn(run(node.group.clone(), roster.clone(), rules, clock)))
+            .map(|node| {
+                tokio::spawn(run(
+                    node.group.clone(),
+                    roster.clone(),
+                    rules,
+                    clock,
+                    tokio::time::sleep,
+                ))
+            })
             .collect();
         let three = |role: &crate::Role| role.voters.len() == 3 && !role.joint;
         let role = nodes[0].until("three voters", three).await;

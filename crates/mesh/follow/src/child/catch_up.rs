@@ -19,7 +19,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Does so for as long as the node runs.
 pub(super) async fn run(node: &Follow, has_parent: &AtomicBool) {
     for turn in 0..=usize::MAX {
-        node.host.sleep(INTERVAL).await;
+        node.host.tick(INTERVAL).await;
         let is_lost = !has_parent.load(Ordering::Relaxed) && node.leased_state().is_none();
         // A node without any log has its seeds.
         if is_lost && node.replica.state().mesh().is_some() && !node.replica.is_halted() {

@@ -13,6 +13,10 @@ use tokio::runtime::{Builder, Runtime};
 /// default of 10 s, a node would keep all threads of its largest burst.
 const THREAD_IDLE_TIMEOUT: Duration = Duration::from_millis(100);
 
+/// How long [`keep_one_thread`] holds its thread at a time, and how long while the system refuses others.
+const HOLD: Duration = Duration::from_secs(1);
+const HOLD_AT_LIMIT: Duration = Duration::from_millis(50);
+
 /// What a node needs beside its workers: for the log, disks, folders, logs, functions and management.
 const NODE_THREADS: usize = 24;
 
@@ -41,11 +45,12 @@ fn check_task_limit(threads: usize) -> anyhow::Result<()> {
 
 /// If the system refuses a new thread, as at `TasksMax`, tokio queues blocking work for a thread
 /// that it has, and panics if it has none. So a task always holds one. It queues itself again
-/// instead of looping, so that this thread can take other work.
+/// instead of looping, so that this thread can take other work, which is only urgent at that limit.
 #[expect(clippy::disallowed_methods, reason = "it sleeps on a thread for blocking work")]
 pub(super) fn keep_one_thread() {
     tokio::task::spawn_blocking(|| {
-        std::thread::sleep(THREAD_IDLE_TIMEOUT / 2);
+        let is_at_limit = thread::Builder::new().spawn(|| ()).is_err();
+        thread::sleep(if is_at_limit { HOLD_AT_LIMIT } else { HOLD });
         keep_one_thread();
     });
 }

@@ -16,7 +16,7 @@ const AGAIN: Duration = Duration::from_secs(10);
 pub(crate) async fn keep(follow: Arc<Follow>, connections: Shutdown) {
     let (mut since, mut last) = (None, None);
     loop {
-        tokio::time::sleep(LOOK).await;
+        Machine.tick(LOOK).await;
         let now = Machine.now();
         let patience = {
             let state = follow.replica.state();

@@ -26,7 +26,7 @@ pub(crate) async fn tell(follow: Arc<Follow>, neighbours: Arc<Neighbours>, me: N
     let mut others: HashMap<NodeName, News<bool>> = HashMap::new();
     let mut had_lease = false;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        Machine.tick(LOOK_EVERY).await;
         let (now, peers) = (Machine.now(), Members::peers(&*neighbours));
         let leader = manage::leader(&peers);
         let patience = if leader.is_none() { SILENCE } else { HOLDS };
@@ -65,7 +65,7 @@ pub(crate) async fn tell(follow: Arc<Follow>, neighbours: Arc<Neighbours>, me: N
 pub(crate) async fn log_outliers(outliers: Arc<serve::Outliers>) {
     let mut logged = BTreeMap::new();
     loop {
-        tokio::time::sleep(HOLDS).await;
+        Machine.tick(HOLDS).await;
         let ejected: BTreeMap<_, _> = outliers.ejected().into_iter().collect();
         for (name, reason) in ejected.iter().filter(|(name, _)| !logged.contains_key(*name)) {
             tracing::warn!("{name} is slow ({reason}): other nodes take its keys");

@@ -13,7 +13,6 @@ use machine::Machine;
 use membership::Gossip;
 use model::Moment;
 use parking_lot::Mutex;
-use tokio::time::sleep;
 use transport::{Links, PeerIdentity};
 use wire::observation::Observation;
 
@@ -80,7 +79,7 @@ impl Observer {
     pub(crate) async fn run(mut self) -> anyhow::Result<()> {
         loop {
             let is_young = self.gossip.now().since_start() < INTERVAL;
-            sleep(if is_young { FIRST_INTERVAL } else { INTERVAL }).await;
+            Machine.tick(if is_young { FIRST_INTERVAL } else { INTERVAL }).await;
             self.note_private_addresses().await;
             let mut peers = self.links.connected();
             // Edges may run on untrusted sites, so they come last.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use follow::Replica;
+use machine::Machine;
 use model::NodeName;
 use placement::regions;
 use transport::Links;
@@ -20,7 +21,7 @@ pub(crate) async fn collect(
     published: Arc<ArcSwap<Vec<PeerRtt>>>,
 ) {
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        Machine.tick(INTERVAL).await;
         let state = replica.state();
         let Some(own) = state.member(&me) else { continue };
         let rtts = links.rtts().into_iter().filter(|(name, _)| *name != me);

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use follow::Follow;
 use follow::join_all;
+use machine::Machine;
 use transport::{LinkError, Links, PeerIdentity, Target};
 use wire::hello::Reason;
 
@@ -74,7 +75,7 @@ impl Seeds {
     /// less often while a member is dead, which may be the seed itself, and know no present address.
     pub(crate) async fn reconnect(self, follow: Arc<Follow>) {
         for round in (0..ROUNDS_WHILE_DEAD).cycle() {
-            tokio::time::sleep(ROUND).await;
+            Machine.tick(ROUND).await;
             if follow.valid_until().is_none_or(|until| until < follow.host.now())
                 || round == 0 && follow.members.peers().iter().any(|peer| !peer.alive)
             {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use follow::join_all;
+use machine::Machine;
 use membership::Neighbours;
 use model::{Member, NodeName, Tier};
 use ports::{Members, Mesh};
@@ -27,7 +28,7 @@ pub(crate) async fn keep(links: Links, neighbours: Arc<Neighbours>, me: Member) 
             async move { drop(links.prepare(&Target::Node(name)).await) }
         });
         join_all(open).await;
-        tokio::time::sleep(EVERY).await;
+        Machine.tick(EVERY).await;
     }
 }
 

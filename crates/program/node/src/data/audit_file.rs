@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use follow::Follow;
+use machine::Machine;
 use manage::view::AuditEvent;
 use model::LogPosition;
 
@@ -43,7 +44,7 @@ impl AuditFile {
     pub(crate) async fn run(mut self, node: Arc<Follow>) {
         let mut is_failing = false;
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            Machine.tick(INTERVAL).await;
             let error = self.write_new(&node).err();
             if let Some(error) = error.as_ref().filter(|_| !is_failing) {
                 tracing::error!(error = format!("{error:#}"), "cannot write the audit trail");

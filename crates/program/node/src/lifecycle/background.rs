@@ -259,7 +259,7 @@ async fn supervise_rollouts(follow: Arc<Follow>, nodes: Arc<dyn Nodes>) {
 /// Takes the hints of other nodes about origins that fail.
 async fn hear_of_origins(world: Arc<World>, gossip: Arc<Gossip>) {
     loop {
-        tokio::time::sleep(HINTS).await;
+        Machine.tick(HINTS).await;
         let heard = gossip.heard();
         let live = heard.values().filter(|heard| heard.sign.live);
         let failing = live.flat_map(|heard| &heard.facts.failing).filter_map(|(mark, code)| {

@@ -79,12 +79,12 @@ pub(crate) async fn serve_delegated(routing: Routing, nodes: Arc<dyn Nodes>) {
     let zone = || routing.port.state().delegation().map(|it| it.zone.clone());
     loop {
         let Some(delegation) = routing.port.state().delegation().cloned() else {
-            sleep(POLL).await;
+            Machine.tick(POLL).await;
             continue;
         };
         let ended = async {
             while zone().as_ref() == Some(&delegation.zone) {
-                sleep(POLL).await;
+                Machine.tick(POLL).await;
             }
         };
         let served =

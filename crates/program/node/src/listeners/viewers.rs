@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use follow::Follow;
+use futures_util::future::{Either, select};
 use gateway::{Certificates, Listener, SessionKeys};
+use machine::Machine;
 use model::{DistributionName, Host};
 use offload::spawn_blocking;
 use pki::certificates::Supply;
 use serve::World;
 use tokio::sync::Mutex;
-use tokio::time::timeout;
 use transport::{Batching, BbrFactory};
 
 use crate::config::Config;
@@ -96,7 +97,8 @@ pub(crate) async fn keep_certificates(
     loop {
         let seen = supply.lock().await.as_of();
         let change = || (replica.state().vault().version() != seen).then_some(());
-        if timeout(LOOK, replica.changed().until(change)).await.is_err() {
+        if let Either::Right(_) = select(replica.changed().until(change), Machine.tick(LOOK)).await
+        {
             supply.lock().await.report();
             let uncovered = uncovered(&world, &certificates);
             for (distribution, alias) in uncovered.difference(&reported) {

@@ -317,6 +317,6 @@ const LOOK: Duration = Duration::from_millis(250);
 pub(crate) async fn keep(guide: Arc<Guide>) {
     loop {
         guide.refresh();
-        tokio::time::sleep(LOOK).await;
+        Machine.tick(LOOK).await;
     }
 }

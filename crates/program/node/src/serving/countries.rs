@@ -16,6 +16,7 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
 use arc_swap::ArcSwap;
+use machine::Machine;
 use model::limits::COUNTRIES_BYTES_MAX;
 use model::{Country, Tier};
 use offload::spawn_blocking;
@@ -104,7 +105,7 @@ impl Atlas {
     pub(crate) async fn keep(self: Arc<Atlas>) {
         let mut told: Option<String> = None;
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            Machine.tick(LOOK_EVERY).await;
             let atlas = self.clone();
             let looked = spawn_blocking(move || atlas.look()).await;
             let error = looked.unwrap_or_else(|error| Err(error.into())).err();

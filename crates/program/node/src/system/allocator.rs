@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use allocator::give_back;
+use machine::Machine;
 use model::transit;
 use offload::spawn_blocking;
 
@@ -37,7 +38,7 @@ pub(crate) async fn watch(plan: MemoryPlan) {
     let mut shedding = Shedding::default();
     loop {
         let is_watched = shedding.is_watched(transit::is_used_up());
-        tokio::time::sleep(if is_watched { SHORT_PAUSE } else { PAUSE }).await;
+        Machine.tick(if is_watched { SHORT_PAUSE } else { PAUSE }).await;
         let is_short = || is_watched && held_bytes(&plan) > plan.held_bytes_max;
         if can_give_back
             && (!is_watched && resident_bytes() > bound || is_short())

@@ -119,7 +119,7 @@ impl Origins {
     pub(crate) async fn watch(self: Arc<Self>, world: Arc<World>) {
         loop {
             self.list(&world.ledger.state());
-            tokio::time::sleep(REVIEW).await;
+            Machine.tick(REVIEW).await;
             let now = Machine.now();
             world.health.review(now, &world.ledger.state(), &*world.journal);
             self.each(|_, _, record| {
