@@ -1,13 +1,15 @@
-"""The arguments that `compare` and `instructions` share: which rows, on which servers."""
+"""The arguments that the benches share: which rows, on which servers."""
 
 import argparse
 import json
 import os
 import subprocess
-from collections.abc import Sequence
+import sys
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from servers import Cache
+from peers import version
+from servers import HAPROXY, NGINX, NGINX_MODULES, Cache
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ["cargo", "build", "--locked", "--profile", "measure", "-p", "shoal"]
@@ -41,6 +43,11 @@ def parser(description: str | None, rows: list[str], peers: list[str]) -> argpar
     choice.add_argument(
         "--alone", dest="server", action="store_const", const=["shoal"], help="run only Shoal"
     )
+    found.add_argument(
+        "--system-peers",
+        action="store_true",
+        help="use the nginx and HAProxy in PATH, not the newer ones of `tests/packages benches`",
+    )
     found.add_argument("--json", action="store_true", help="print a line of JSON for each row")
     return found
 
@@ -64,7 +71,15 @@ def builds(options: argparse.Namespace) -> list[Cache]:
 
 def peers(options: argparse.Namespace, names: Sequence[str]) -> list[Cache]:
     """Those of `names` that are chosen."""
-    return [Cache(name) for name in names if is_chosen(options, name.split()[0].lower())]
+    chosen = [name for name in names if is_chosen(options, name.split()[0].lower())]
+    return [Cache(name, is_system=options.system_peers) for name in chosen]
+
+
+def print_versions(options: argparse.Namespace, names: Iterable[str]) -> None:
+    """Of the chosen nginx and HAProxy among `names`. Beside JSON they go to standard error."""
+    known = sorted({HAPROXY, NGINX, NGINX_MODULES}.intersection(names))
+    if lines := [f"{it.name}: {version(it.command())}\n" for it in peers(options, known)]:
+        print("".join(lines), file=sys.stderr if options.json else sys.stdout, flush=True)
 
 
 def is_chosen(options: argparse.Namespace, server: str) -> bool:

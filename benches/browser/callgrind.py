@@ -1,7 +1,9 @@
 """Counts the instructions of a running server with callgrind, by call chain."""
 
+import re
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 
 from harness.bench import run
@@ -13,9 +15,24 @@ CALLERS = 28
 TUNABLES = (
     "glibc.cpu.x86_rep_movsb_threshold=0x7fffffff:glibc.cpu.x86_rep_stosb_threshold=0x7fffffff"
 )
+# Under valgrind on a busy machine, a node may renew its lease late.
+LONG_LEASE = "--lease=60"
+
+# For `read_code`: an instruction cache of 32 KiB, and costs by address.
+CACHE_OPTIONS = ("--cache-sim=yes", "--I1=32768,8,64", "--dump-instr=yes", "--compress-pos=no")
+# The functions of glibc and jemalloc that return memory. A quote begins the depth of a recursion.
+ALLOCATOR = re.compile(r"(_rjem_)?(malloc|mallocx|calloc|realloc|rallocx)('|$)")
 
 # A function, its caller, and so on.
 Chain = tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class CodeProfile:
+    # By the file and the address of an instruction.
+    executions: Counter[tuple[str, str]]
+    cache_misses: Counter[tuple[str, str]]
+    allocations: int
 
 
 def wrapper(file: Path, has_chains: bool) -> tuple[str, ...]:
@@ -77,3 +94,36 @@ def read(profile: Path) -> Counter[Chain]:
     for number, cost in costs.items():
         chains[tuple(names[number].split("'"))] += cost
     return chains
+
+
+def read_code(profile: Path) -> CodeProfile:
+    """Of a server that was started with `CACHE_OPTIONS`."""
+    executions: Counter[tuple[str, str]] = Counter()
+    cache_misses: Counter[tuple[str, str]] = Counter()
+    allocations = 0
+    names: dict[str, str] = {}
+    events: list[str] = []
+    file = ""
+    function = ""
+    with profile.open() as lines:
+        for line in lines:
+            if line.startswith("0x"):
+                # Costs of zero are left out at the end.
+                address, *numbers = line.split()
+                costs = dict(zip(events, map(int, numbers), strict=False))
+                executions[file, address] += costs.get("Ir", 0)
+                cache_misses[file, address] += costs.get("I1mr", 0)
+            elif line.startswith("events:"):
+                events = line.split()[1:]
+            elif line.startswith("ob="):
+                file = line.split()[0]
+            elif line.startswith(("fn=", "cfn=")):
+                number, _, name = line.rstrip().partition("=")[2].partition(" ")
+                function = names.setdefault(number, name)
+            elif line.startswith("calls="):
+                if ALLOCATOR.match(function):
+                    allocations += int(line.removeprefix("calls=").split()[0])
+                next(lines)
+    if not allocations or not cache_misses.total():
+        raise SystemExit(f"{profile} has no allocations or no misses: the program needs symbols")
+    return CodeProfile(executions, cache_misses, allocations)

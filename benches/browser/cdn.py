@@ -7,15 +7,18 @@ import random
 import tempfile
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 
+import inputs
+import traffic
 import viewers
 from harness.bench import run
 from harness.processes import program
 from rows import HOST, KIB, MIX_KIB, SESSION, UNIQUE, Row, Site, image
 from samples import Sample, take
 from scenarios import Scenario, Workload
-from servers import NGINX, NodeSettings, Server, Setup
+from servers import HAPROXY, NGINX, NodeSettings, Server, Setup
 from upstream import Origin
 from viewers import Round
 
@@ -34,15 +37,20 @@ SEGMENTS = [image(SEGMENT_KIB, at) for at in range(400)]
 
 
 def send(
-    server: Server, origin: Origin, paths: list[str], streams: int, headers: dict[str, str]
+    server: Server,
+    origin: Origin,
+    paths: list[str],
+    streams: int,
+    headers: dict[str, str],
+    connections: int = CONNECTIONS,
 ) -> Round:
     def connection(at: int) -> list[float]:
-        own = paths[at::CONNECTIONS]
+        own = paths[at::connections]
         row = Row("cdn", "", own, headers=headers, connections=1, streams=streams)
         return viewers.h2load(row, server, origin, len(own))
 
-    with ThreadPoolExecutor(CONNECTIONS) as pool:
-        return Round.of([it for own in pool.map(connection, range(CONNECTIONS)) for it in own])
+    with ThreadPoolExecutor(connections) as pool:
+        return Round.of([it for own in pool.map(connection, range(connections)) for it in own])
 
 
 def filling(paths: list[str]) -> Callable[[Server], None]:
@@ -100,16 +108,33 @@ def video_over_http3(server: Server, origin: Origin) -> Sample:
     return take(server, download)
 
 
+def compressed_page(server: Server, origin: Origin) -> Sample:
+    pages = traffic.private_pages(origin, [inputs.page_of_98_kb()], 800)
+    compressed = replace(pages, is_compressed=True)
+    compressed.compare(compressed.draw(server)[0], server)
+    return compressed.measure(server, origin)
+
+
 def beside_nginx(name: str, what: str, workload: Workload) -> Scenario:
     return Scenario(name, what, workload, peers=(NGINX,))
 
 
+def beside_both(name: str, what: str, workload: Workload) -> Scenario:
+    """For what needs no disk cache, which HAProxy lacks."""
+    return Scenario(name, what, workload, peers=(HAPROXY, NGINX))
+
+
 CDN = [
     beside_nginx("many", "hits on 10,000 URLs of 4 KiB", hits(MANY, 24_000, 4)),
-    beside_nginx(
+    beside_both(
         "new-private",
         "private pages of 16 KiB, each URL new",
         new(f"/orders/{UNIQUE}", 8_000, ONE_NODE, SESSION),
+    ),
+    beside_both(
+        "compressed-private",
+        "private pages of 98 KB, compressed for each viewer",
+        Workload(compressed_page, Setup(Site("compress"))),
     ),
     beside_nginx(
         "tail",
@@ -118,12 +143,12 @@ CDN = [
     ),
     beside_nginx("video", "video segments of 2 MiB from disk", hits(SEGMENTS, 400, 1)),
     beside_nginx("fill", "new objects of 16 KiB", new(image(16, UNIQUE), 8_000, ONE_NODE, {})),
-    beside_nginx(
+    beside_both(
         "tiers",
         "new objects of 16 KiB through three tiers",
         new(image(16, UNIQUE), 3_200, TIERS, {}),
     ),
-    beside_nginx(
+    beside_both(
         "tiers-video",
         "new segments through three tiers",
         new(image(SEGMENT_KIB, UNIQUE), 64, TIERS, {}),

@@ -39,17 +39,27 @@ class Driver:
 
     def visit(self, address: str, has_quic: bool, path: str, script: str) -> Any:
         """Loads `path` from the server at `address`, and returns the result of `script`."""
-        flags = [*FLAGS, f"--ignore-certificate-errors-spki-list={self.pin}"]
+        flags = [f"--ignore-certificate-errors-spki-list={self.pin}"]
         flags.append(f"--host-resolver-rules=MAP {HOST} {address}, MAP * ~NOTFOUND")
         flags.append("--origin-to-force-quic-on=*" if has_quic else "--disable-quic")
-        wanted = {"goog:chromeOptions": {"args": flags}, "timeouts": {"script": 120_000}}
+        with self.browser(flags) as session:
+            return self.load(session, f"https://{HOST}{path}", script)
+
+    @contextmanager
+    def browser(self, flags: list[str]) -> Iterator[str]:
+        """Yields the path of its session."""
+        options = {"args": [*FLAGS, *flags]}
+        wanted = {"goog:chromeOptions": options, "timeouts": {"script": 120_000}}
         session = "/" + self.call("", {"capabilities": {"alwaysMatch": wanted}})["sessionId"]
         try:
             wait_until_idle()
-            self.call(f"{session}/url", {"url": f"https://{HOST}{path}"})
-            return self.call(f"{session}/execute/sync", {"script": script, "args": []})
+            yield session
         finally:
             self.call(session, {}, "DELETE")
+
+    def load(self, session: str, url: str, script: str, *arguments: object) -> Any:
+        self.call(f"{session}/url", {"url": url})
+        return self.call(f"{session}/execute/sync", {"script": script, "args": arguments})
 
     def call(self, path: str, body: object, method: str = "POST") -> Any:
         url = f"http://127.0.0.1:{self.port}/session{path}"

@@ -3,9 +3,11 @@
 import re
 import selectors
 import socket
+import ssl
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 
 from harness import client
 from harness.processes import SERVER_TIMEOUT_SECONDS
@@ -30,6 +32,16 @@ def request(
     address = f"127.0.0.1:{port}"
     timeout = SERVER_TIMEOUT_SECONDS
     return client.request(address, path, method, body, headers, source=source, timeout=timeout)
+
+
+def request_over_tls(
+    port: int, path: str, headers: Mapping[str, str], body: bytes | None = None
+) -> client.Response:
+    with closing(HTTPConnection(HOST)) as connection:
+        connection.sock = connect_with_tls(port, 0, "http/1.1")
+        connection.request("POST" if body else "GET", path, body, headers)
+        response = connection.getresponse()
+        return client.Response(response.status, response.headers, response.read())
 
 
 def fetch(
@@ -68,6 +80,17 @@ def fetch(
 def connect(port: int, viewer: int) -> socket.socket:
     source = (f"127.0.1.{1 + viewer % ADDRESSES}", 0)
     return socket.create_connection(("127.0.0.1", port), source_address=source)
+
+
+def connect_with_tls(port: int, viewer: int, protocol: str) -> ssl.SSLSocket:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    context.set_alpn_protocols([protocol])
+    stream = connect(port, viewer)
+    stream.settimeout(SERVER_TIMEOUT_SECONDS)
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, True)
+    return context.wrap_socket(stream, server_hostname=HOST)
 
 
 def exchanges(

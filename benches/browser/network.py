@@ -50,6 +50,12 @@ def set_mtu(mtu: int) -> None:
         ip(f"link set lo mtu {mtu}")
 
 
+def loopback_bytes() -> int:
+    """That have passed the device, with their IP and Ethernet headers."""
+    lines = Path("/proc/net/dev").read_text().splitlines()
+    return next(int(line.split()[1]) for line in lines if line.split()[0] == "lo:")
+
+
 @contextmanager
 def slow(link: Link, server_ports: set[int]) -> Iterator[None]:
     with Path("/dev/net/tun").open("r+b", buffering=0) as device:

@@ -8,6 +8,7 @@ import signal
 import subprocess
 from pathlib import Path
 
+import inputs
 from arguments import ROOT
 from harness.bench import configure, run
 from harness.ports import free_port, is_listening
@@ -21,7 +22,6 @@ PAGES = {
     "manual": "/site/manual/library/stdtypes.html",
     URGENT: "/site/urgent/index.html",
 }
-MANUAL = Path("/usr/share/doc/python3/html")
 PHOTOS = 12
 
 
@@ -70,11 +70,9 @@ def application(directory: Path) -> None:
 
 
 def manual(directory: Path) -> None:
-    if not MANUAL.is_dir():
-        raise SystemExit("Python's manual is missing: apt install python3-doc")
-    shutil.copytree(MANUAL / "_static", directory / "_static")
+    shutil.copytree(inputs.manual() / "_static", directory / "_static")
     (directory / "library").mkdir()
-    shutil.copy(MANUAL / "library/stdtypes.html", directory / "library")
+    shutil.copy(inputs.manual() / "library/stdtypes.html", directory / "library")
 
 
 def urgent(directory: Path) -> None:

@@ -49,6 +49,9 @@ MIX_KIB = [1, 1, 1, 2, 2, 4, 4, 4, 8, 8, 8, 16, 16, 16, 32, 32, 32, 64, 64, 256]
 VIEWER_FETCHES_MAX = 128
 # Stands in a path for a text that no other request has.
 UNIQUE = "UNIQUE"
+# Longer than the lifetime of a folder's file, and than the time for which it counts as unfinished.
+FOLDER_EXPIRY_SECONDS = 2.1
+FOLDER_SETTLE_SECONDS = 10
 # One of the address set.
 LISTED_ADDRESS = "127.0.2.1"
 
@@ -63,6 +66,8 @@ class Site:
     # Entries of the redirect list and of the address set.
     redirects: int = 0
     addresses: int = 0
+    # The line of Shoal's site file that says where the content comes from.
+    source: str = 'origin = "http://127.0.0.1:${origin}"'
 
 
 @dataclass(frozen=True)

@@ -1,20 +1,23 @@
 """Starts the caches: builds of Shoal, and the servers that it is compared with."""
 
 import ipaddress
+import os
 import re
 import secrets
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
+from string import Template
 
 import http1
+import peers
 from harness.bench import CONFIGS, configure, create_mesh
-from harness.mesh import Node
+from harness.mesh import Mesh, Node
 from harness.ports import free_port, is_listening
 from harness.processes import program, running
 from rows import LISTED_ADDRESS, Site, image
@@ -23,6 +26,7 @@ from upstream import Origin
 HAPROXY = "HAProxy"
 NGINX = "nginx"
 NGINX_COPYING = "nginx without sendfile"
+NGINX_MODULES = "nginx with modules"
 VARNISH = "Varnish"
 CADDY = "Caddy"
 H2O = "h2o"
@@ -34,6 +38,16 @@ class Cache:
 
     name: str
     build: Path | None = None
+    # Whether nginx and HAProxy are those in PATH, and not the newer ones of tests/packages.
+    is_system: bool = False
+
+    def command(self) -> list[str]:
+        """Of nginx or HAProxy."""
+        if self.name == NGINX_MODULES:
+            return peers.extracted("nginx")
+        if self.name == HAPROXY:
+            return [program("haproxy")] if self.is_system else peers.extracted("haproxy")
+        return [program("nginx")] if self.is_system else peers.newest_nginx()
 
 
 @dataclass(frozen=True)
@@ -41,6 +55,11 @@ class NodeSettings:
     tiers: str = "edge,regional,shield"
     memory_mib: int = 512
     disk_gib: int = 0
+
+
+def apply_site(mesh: Mesh, file: str, origin: Origin) -> list[int]:
+    mesh.shoal("apply", "-f", file)
+    return []
 
 
 @dataclass(frozen=True)
@@ -54,6 +73,8 @@ class Setup:
     # A command that runs the server, such as valgrind.
     wrapper: tuple[str, ...] = ()
     https_address: str = "127.0.0.1"
+    # Applies Shoal's site file, and returns the ids of the processes that it has started for it.
+    deploy: Callable[[Mesh, str, Origin], list[int]] = apply_site
 
 
 @dataclass(frozen=True)
@@ -70,6 +91,10 @@ class Server:
     # One of each for every node.
     pids: list[int]
     nodes: list[Ports]
+    # Only of Shoal.
+    mesh: Mesh | None = None
+    # Of further processes whose work counts, such as a tunnel's connector.
+    other_pids: list[int] = field(default_factory=list)
 
     @property
     def ports(self) -> Ports:
@@ -78,12 +103,14 @@ class Server:
     def processes(self) -> list[int]:
         """With their child processes."""
         lists = (Path(f"/proc/{pid}/task/{pid}/children").read_text() for pid in self.pids)
-        return [*self.pids, *(int(child) for text in lists for child in text.split())]
+        children = [int(child) for text in lists for child in text.split()]
+        return [*self.pids, *self.other_pids, *children]
 
     def cpu_seconds(self) -> float:
-        """Of all threads, in the kernel too."""
+        """Of all threads, in the kernel too, and of children that have ended."""
         # This is how clock_getcpuclockid(3) names the clock of a process.
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.processes())
+        running = sum(time.clock_gettime(~pid << 3 | 2) for pid in self.processes())
+        return running + sum(map(ended_children_seconds, self.pids))
 
     def thread_seconds(self) -> dict[str, float]:
         """The CPU time of the last node's threads, by their names."""
@@ -100,6 +127,12 @@ class Server:
         return sum(map(int, re.findall(r"VmRSS:\s*(\d+)", texts))) / 1024
 
 
+def ended_children_seconds(pid: int) -> float:
+    """`cutime` and `cstime` of proc_pid_stat(5). Images are resized by child processes."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+
+
 @contextmanager
 def start(cache: Cache, setup: Setup, origin: Origin) -> Iterator[Server]:
     with tempfile.TemporaryDirectory(dir=origin.home) as directory:
@@ -107,7 +140,7 @@ def start(cache: Cache, setup: Setup, origin: Origin) -> Iterator[Server]:
         if cache.build:
             starting = shoal(cache.name, str(cache.build), setup, origin, home)
         else:
-            starting = chain(cache.name, setup, origin, home)
+            starting = chain(cache, setup, origin, home)
         with starting as server:
             for path, source, status in setup.site.probes:
                 found = http1.request(server.ports.http, path, source=source).status
@@ -117,27 +150,29 @@ def start(cache: Cache, setup: Setup, origin: Origin) -> Iterator[Server]:
 
 
 @contextmanager
-def chain(name: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server]:
+def chain(cache: Cache, setup: Setup, origin: Origin, home: Path) -> Iterator[Server]:
     """One server for each node, with TLS between them."""
     tiers: list[Server] = []
     with ExitStack() as stack:
         for at in range(len(setup.nodes)):
             (directory := home / str(at)).mkdir()
-            parent = Origin(tiers[-1].ports.https, origin.home) if tiers else origin
+            parent = replace(origin, port=tiers[-1].ports.https) if tiers else origin
             scheme = "https" if tiers else "http"
-            tiers.append(stack.enter_context(peer(name, setup, parent, scheme, directory)))
-        yield Server(name, [it.pids[0] for it in tiers], [it.ports for it in tiers])
+            tiers.append(stack.enter_context(peer(cache, setup, parent, scheme, directory)))
+        yield Server(cache.name, [it.pids[0] for it in tiers], [it.ports for it in tiers])
 
 
 @contextmanager
-def peer(name: str, setup: Setup, origin: Origin, scheme: str, home: Path) -> Iterator[Server]:
+def peer(cache: Cache, setup: Setup, origin: Origin, scheme: str, home: Path) -> Iterator[Server]:
+    name = cache.name
     ports = free_ports()
 
     def config(file: str, **values: object) -> str:
         return configure_server(file, setup, ports, origin, home, **values)
 
     if name == HAPROXY:
-        command = [program("haproxy"), "-f", config("haproxy.cfg")]
+        tls = "ssl verify none alpn http/1.1" if scheme == "https" else ""
+        command = [*cache.command(), "-f", config("haproxy.cfg", tls=tls)]
     elif name == VARNISH:
         command = [program("varnishd"), "-F", "-j", "none", "-s", "malloc,512m"]
         command += ["-f", config("varnish.vcl"), "-n", str(home / "varnish")]
@@ -151,8 +186,9 @@ def peer(name: str, setup: Setup, origin: Origin, scheme: str, home: Path) -> It
         sendfile = "off" if name == NGINX_COPYING else "on"
         # With one worker, the process that is started is the one that serves.
         master = "off" if setup.workers == 1 else "on"
-        file = config("nginx.conf", sendfile=sendfile, master=master, scheme=scheme)
-        command = [program("nginx"), "-e", "stderr", "-c", file]
+        modules = peers.load_modules() if name == NGINX_MODULES else ""
+        values = {"sendfile": sendfile, "master": master, "scheme": scheme, "modules": modules}
+        command = [*cache.command(), "-e", "stderr", "-c", config("nginx.conf", **values)]
     with running([*setup.wrapper, *command], home) as process:
         process.wait_until(lambda: is_listening(ports.https if name == CADDY else ports.http))
         yield Server(name, [process.child.pid], [ports])
@@ -183,31 +219,32 @@ def shoal(name: str, build: str, setup: Setup, origin: Origin, home: Path) -> It
             node.start().ready()
         write_lists(setup.site, home)
         file = configure_server("site.toml", setup, nodes[0], origin, home)
-        mesh.shoal("apply", "-f", file)
+        other_pids = setup.deploy(mesh, file, origin)
         if setup.site.addresses:
             mesh.shoal("addresses", "import", "scanners", home / "scanners.txt")
         # Until all nodes know each other to be alive.
         time.sleep(0.5 * (len(nodes) - 1))
         node.wait_until("the site has hits", partial(serves_hits, nodes[-1]))
-        yield Server(name, [it.pid for it in mesh.nodes], nodes)
+        yield Server(name, [it.pid for it in mesh.nodes], nodes, mesh, other_pids)
 
 
 def configure_server(
     file: str, setup: Setup, ports: Ports, origin: Origin, home: Path, **values: object
 ) -> str:
     """Puts configs/SITE-FILE, if there is one, in the place of `${site}`."""
+    values |= vars(ports) | {
+        "workers": setup.workers,
+        "address": setup.https_address,
+        "origin": origin.port,
+        "bucket": origin.bucket_port,
+        "shared": origin.home,
+        "configs": CONFIGS,
+        "pem": origin.home / "site.pem",
+    }
     addition = CONFIGS / f"{setup.site.name}-{file}"
-    return configure(
-        file,
-        home,
-        site=addition.read_text().replace("${home}", str(home)) if addition.exists() else "",
-        workers=setup.workers,
-        address=setup.https_address,
-        origin=origin.port,
-        pem=origin.home / "site.pem",
-        **vars(ports),
-        **values,
-    )
+    parts = {"site": addition.read_text() if addition.exists() else "", "source": setup.site.source}
+    texts = {name: Template(it).safe_substitute(values, home=home) for name, it in parts.items()}
+    return configure(file, home, **texts, **values)
 
 
 def write_lists(site: Site, home: Path) -> None:

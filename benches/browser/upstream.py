@@ -12,6 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import http1
+import websocket
 from harness.bench import configure, run
 from harness.ports import free_port, is_listening
 from harness.processes import program, running
@@ -29,6 +30,8 @@ class Origin:
     port: int
     # Has the files of all servers.
     home: Path
+    # Of a second server, to which it redirects.
+    bucket_port: int
 
     @contextmanager
     def expecting(self, name: str, least: float, most: float) -> Iterator[None]:
@@ -60,12 +63,17 @@ class Origin:
 @contextmanager
 def start() -> Iterator[Origin]:
     """It also makes the directory and the certificate of the caches."""
-    with tempfile.TemporaryDirectory(prefix="shoal-bench-") as directory, delaying() as delay:
+    with (
+        tempfile.TemporaryDirectory(prefix="shoal-bench-") as directory,
+        delaying() as delay,
+        websocket.echoing() as echo,
+    ):
         home = Path(directory)
         write_files(home / "files")
         write_certificate(home)
-        origin = Origin(free_port(), home)
+        origin = Origin(free_port(), home, free_port())
         values = {"origin": origin.port, "delay": delay, "etag": ETAG, "cart": CART}
+        values |= {"bucket": origin.bucket_port, "echo": echo}
         config = configure("origin.conf", home, **values)
         with running([program("nginx"), "-e", "stderr", "-c", config], home) as process:
             process.wait_until(lambda: is_listening(origin.port))

@@ -100,11 +100,13 @@ def response_bytes(row: Row, origin: Origin, requests: int = 1) -> int:
 
 def h2load(row: Row, server: Server, origin: Origin, requests: int) -> list[float]:
     """Returns the latencies in seconds."""
+    size = row.connections * response_bytes(row, origin, requests // row.connections)
+    return h2load_expecting(range(size, size + 1), row, server, requests)
+
+
+def h2load_expecting(sizes: range, row: Row, server: Server, requests: int) -> list[float]:
+    """The same, where all bodies together must have one of `sizes`."""
     options = [f"-H{name}: {value}" for name, value in (CHROME | row.headers).items()]
-    if row.body_bytes:
-        (origin.home / "body").write_text("item=42&note=".ljust(row.body_bytes, "x"))
-        options.append("-Hcontent-type: application/x-www-form-urlencoded")
-        options.append(f"--data={origin.home / 'body'}")
     # Chrome's windows and cipher.
     options += ["-w23", "-W24", "--tls13-ciphers=TLS_AES_128_GCM_SHA256", "--groups=X25519"]
     options += [f"-n{requests}", f"-c{row.connections}", f"-m{row.streams}"]
@@ -112,16 +114,21 @@ def h2load(row: Row, server: Server, origin: Origin, requests: int) -> list[floa
         options.append(f"--rps={row.rate / row.connections}")
     options += [f"--connect-to=127.0.0.1:{server.ports.https}", f"-N{SERVER_TIMEOUT_SECONDS}"]
     urls = [f"https://{HOST}{path}" for path in row.paths]
-    with tempfile.NamedTemporaryFile("r") as log:
+    with tempfile.NamedTemporaryFile("r") as log, tempfile.NamedTemporaryFile() as body:
+        if row.body_bytes:
+            Path(body.name).write_text("item=42&note=".ljust(row.body_bytes, "x"))
+            options += ["-Hcontent-type: application/x-www-form-urlencoded", f"--data={body.name}"]
         output = run([program("h2load"), *options, f"--log-file={log.name}", *urls])
         # Each line has the start, the status and the duration in microseconds.
         lines = [line.split() for line in log]
-    size = row.connections * response_bytes(row, origin, requests // row.connections)
-    facts = ["TLSv1.3", "protocol: h2", " 0 failed", f"({size}) data"]
+    data = re.search(r"\((\d+)\) data", output)
+    is_complete = data and int(data[1]) in sizes
+    has_facts = all(fact in output for fact in ["TLSv1.3", "protocol: h2", " 0 failed"])
     statuses = Counter(int(line[1]) for line in lines)
-    if statuses != {row.status: requests} or not all(fact in output for fact in facts):
-        expected = f"expected {requests} times {row.status} with {size} bytes of data in all"
-        raise SystemExit(f"{server.name}, {row.name}: {expected}, got {dict(statuses)}:\n{output}")
+    if statuses != {row.status: requests} or not is_complete or not has_facts:
+        expected = f"{requests} times {row.status} with {sizes[0]} to {sizes[-1]} bytes in all"
+        found = f"got {dict(statuses)}:\n{output}"
+        raise SystemExit(f"{server.name}, {row.name}: expected {expected}, {found}")
     return [int(line[2]) / 1e6 for line in lines]
 
 
