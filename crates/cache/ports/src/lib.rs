@@ -3,6 +3,7 @@
 //! The crates that do I/O implement these traits, and need neither `serve` nor `edge`.
 
 pub mod body;
+mod boxed;
 mod connection;
 mod origin_headers;
 pub mod resolved;
@@ -12,6 +13,7 @@ mod traits;
 
 pub use account::{Account, Said, Trace};
 pub use body::{Body, BodyError, BodyStream, Chunk};
+pub use boxed::boxed;
 pub use connection::{
     CertificateError, Channel, Handshake, ViewerChain, ViewerConnection, authenticates_connection,
     continues_handshake,

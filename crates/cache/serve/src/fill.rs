@@ -22,13 +22,14 @@ mod stream;
 pub(crate) mod resume;
 pub(crate) mod sample;
 
+use std::pin::pin;
 use std::sync::Arc;
 
+use futures_util::StreamExt;
 use futures_util::future::{Either, select};
-use futures_util::{FutureExt, StreamExt};
 use http::HeaderMap;
 use ports::account::StateLog;
-use ports::{BodyError, BodyStream, Chunk, Entry};
+use ports::{BodyError, BodyStream, Chunk, Entry, boxed};
 use wire::exchange::{Failure, Mode};
 
 use crate::buffer::reader::Reader;
@@ -96,7 +97,7 @@ pub(crate) fn start(
     let Lead { writer, reader, listing } = lead;
     let runs_inline = resources.is_polled && !world.host.is_serving_hits();
     let own = world.clone();
-    let task = async move {
+    let task = boxed(|| async move {
         let mut task = FillTask {
             world: &own,
             request: &request,
@@ -110,11 +111,11 @@ pub(crate) fn start(
             revalidation: None,
         };
         task.run().await;
-    };
+    });
     if runs_inline {
-        reader.fill().driver.set(world.host.clone(), task.boxed());
+        reader.fill().driver.set(world.host.clone(), task);
     } else {
-        world.host.spawn(task.boxed());
+        world.host.spawn(task);
     }
     reader
 }
@@ -233,8 +234,8 @@ impl FillTask<'_> {
                 let route = self.sources.route.as_mut()?;
                 let is_for_viewers = is_new && copy.is_none() && !request.purpose.is_for_cache();
                 let reply = if is_for_viewers && !request.server().is_awaited_alone {
-                    let reply = Box::pin(ask::one(world, request, known, route, on_route, buffer));
-                    match select(reply, Box::pin(self.writer.readers_left())).await {
+                    let reply = pin!(ask::one(world, request, known, route, on_route, buffer));
+                    match select(reply, pin!(self.writer.readers_left())).await {
                         Either::Left((reply, _)) => reply?,
                         Either::Right(_) => return Some(Step::Abort(Abort::Abandoned)),
                     }

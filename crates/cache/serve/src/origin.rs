@@ -88,11 +88,11 @@ pub(crate) async fn ask(
     let failure = |error| failure_for(request, error);
     let (answer, mut selecting) = match request.target() {
         Some(RedirectTarget { location, .. }) => {
-            let headers = outgoing.headers.into_map();
-            let sent = Box::pin(target::send(world, request, location, Method::GET, &headers));
+            let headers = outgoing.headers.edit();
+            let sent = Box::pin(target::send(world, request, location, Method::GET, headers));
             (sent.await.map_err(failure)?, Vec::new())
         }
-        None => behalf::ask(world, request, outgoing).await.map_err(failure)?,
+        None => behalf::ask(world, request, &mut outgoing).await.map_err(failure)?,
     };
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
@@ -147,7 +147,7 @@ pub fn first_request(world: &World, request: &CacheRequest) -> Outgoing {
 pub fn preview<'a>(
     world: &World,
     resolved: &'a Resolved,
-    outgoing: Outgoing,
+    mut outgoing: Outgoing,
 ) -> Option<(&'a Origin, OriginRequest, Changes<'a>)> {
     let origin = resolved.distribution.origin_of(resolved.behavior())?;
     let changes = Changes::of(&outgoing, origin, resolved);

@@ -25,7 +25,7 @@ pub fn outgoing(request: &CacheRequest) -> Outgoing {
 pub async fn for_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
-    mut outgoing: Outgoing,
+    outgoing: &mut Outgoing,
 ) -> Result<Box<UpstreamResponse>, CacheError> {
     outgoing.may_be_relayed = true;
     let share = take_share(world, request.site(), request.party, &request.headers).await?;
@@ -43,7 +43,7 @@ pub(crate) async fn for_peer(
 ) -> Result<Box<UpstreamResponse>, CacheError> {
     const { assert!(!model::protocol::has::<8>(model::protocol::OLDEST)) };
     let sent = (world.ledger.state().applied(), world.host.now());
-    match origin::send(world, &request.resolved, outgoing(request)).await {
+    match origin::send(world, &request.resolved, &mut outgoing(request)).await {
         Ok(answer) => Ok(origin::answered(world, request, answer, sent)),
         Err(error) => Err(CacheError::Failed(origin::failure_for(request, error))),
     }

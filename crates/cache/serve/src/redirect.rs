@@ -183,7 +183,7 @@ impl Context<'_> {
             }
         }
         hop::note_pass(account);
-        pass::for_viewer(world, &request, pass::outgoing(&request)).await.map(Obtained::Passed)
+        pass::for_viewer(world, &request, &mut pass::outgoing(&request)).await.map(Obtained::Passed)
     }
 
     fn respond(&mut self, redirect: Redirect, last: LastHop) -> Response {

@@ -16,7 +16,7 @@ use crate::world::World;
 pub(crate) async fn renewed(world: &Arc<World>, request: &CacheRequest) -> Option<CacheRequest> {
     let resource = request.target()?.location.resource();
     let first = for_redirect(request.redirected_from.as_deref()?);
-    let mut head = pass::for_viewer(world, &first, pass::outgoing(&first)).await.ok()?.head;
+    let mut head = pass::for_viewer(world, &first, &mut pass::outgoing(&first)).await.ok()?.head;
     let mut from = None;
     for _ in 0..REDIRECT_HOPS_MAX {
         let location = target::followed(world, &first, from.as_ref(), &head)?;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, Either};
 use http::header::{REFERER, USER_AGENT};
 use model::Tier;
-use ports::Account;
+use ports::{Account, boxed};
 use serve::{Request, Response, World};
 
 use crate::decision::{Decision, Handler};
@@ -80,7 +80,7 @@ impl Exchange {
         }
         match execute::begin(&self.edge, request, decision, &mut self.account) {
             Execution::Done(answered) => self.finish(answered),
-            Execution::Waiting(rest) => Either::Right(Box::pin(async move {
+            Execution::Waiting(rest) => Either::Right(boxed(|| async move {
                 let waiting = rollout::Waiting::begin(&self.edge, &self.account);
                 let answered = rest.run(&self.edge, &mut self.handler, &mut self.account).await;
                 waiting.into_iter().for_each(|mut waiting| waiting.answer());

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use policy::purge::Dialect;
-use ports::Account;
+use ports::{Account, boxed};
 use serve::Response;
 
 use crate::cache::{self, Outcome};
@@ -90,7 +90,7 @@ impl Rest {
                 return Box::pin(purge::execute(&edge.world, *request, *dialect, account)).await;
             }
             Work::Fetch(mut lookup) => {
-                match Box::pin(cache::fetch(edge, &mut lookup, handler, account)).await? {
+                match boxed(|| cache::fetch(edge, &mut lookup, handler, account)).await? {
                     Outcome::Response(response) => return Ok(response),
                     Outcome::Pass(reason) => (explained(reason, account), Some(lookup)),
                 }

@@ -21,7 +21,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::header::ALLOW;
 use http::{HeaderMap, StatusCode};
-use ports::{Account, Body};
+use ports::{Account, Body, boxed};
 use serve::cache_status;
 use serve::origin::Outgoing;
 use serve::{Response, World, limits};
@@ -48,8 +48,8 @@ pub(crate) fn send<'a>(
     }
     match Transport::of(reason) {
         Transport::WebSocket => websocket::open(edge, request, account).boxed(),
-        Transport::Write => write::send(edge, request, account).boxed(),
-        Transport::Read => read::send(edge, request, reason, lookup, account).boxed(),
+        Transport::Write => boxed(|| write::send(edge, request, account)),
+        Transport::Read => boxed(move || read::send(edge, request, reason, lookup, account)),
     }
 }
 

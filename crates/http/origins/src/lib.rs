@@ -38,7 +38,7 @@ use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::OriginHttpVersion;
 use model::{Host, Origin};
 use policy::sigv4::{S3Request, sign_s3};
-use ports::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
+use ports::{Interim, OriginAnswer, OriginError, OriginRequest, Origins, boxed};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -165,9 +165,9 @@ impl Outbound {
             (Some(sent), _) => Box::pin(websocket::open(fetch, request, sent)),
             (None, OriginHttpVersion::Http1) => {
                 let sender = http1::Sender::new(request, &fetch.lane.address)?;
-                Box::pin(http1::fetch(fetch, sender))
+                boxed(|| http1::fetch(fetch, sender))
             }
-            (None, OriginHttpVersion::Http2) => Box::pin(http2::fetch(fetch, request)),
+            (None, OriginHttpVersion::Http2) => boxed(|| http2::fetch(fetch, request)),
         })
     }
 }

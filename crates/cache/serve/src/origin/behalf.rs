@@ -26,7 +26,7 @@ const ASKS_MAX: usize = 3;
 pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
-    outgoing: Outgoing,
+    outgoing: &mut Outgoing,
 ) -> Result<(OriginAnswer, Vec<HeaderName>), OriginError> {
     if outgoing.behalf == Behalf::OneViewer {
         let answer = origin::send(world, &request.resolved, outgoing).await?;
@@ -36,7 +36,7 @@ pub(crate) async fn ask(
     for asks_left in (0..ASKS_MAX).rev() {
         let mut sent = outgoing.again().expect("a GET without content may be repeated");
         let selecting = withhold(request, &mut sent, &shown);
-        let answer = origin::send(world, &request.resolved, sent).await?;
+        let answer = origin::send(world, &request.resolved, &mut sent).await?;
         let named = match caching::vary(&answer.headers) {
             // A 304 need not repeat the `Vary` of its 200.
             Vary::None if answer.status == StatusCode::NOT_MODIFIED => None,

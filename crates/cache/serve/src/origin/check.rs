@@ -209,7 +209,7 @@ async fn send(
     policy::tell_arrival(None, (scheme, None), &mut headers);
     // A check is no long poll.
     let origin = &Origin { long_poll_timeout_seconds: None, ..origin.clone() };
-    exchange::with(world, resolved, origin, own_request(method, headers), purpose).await
+    exchange::with(world, resolved, origin, &mut own_request(method, headers), purpose).await
 }
 
 /// So that its connection can be used again.
@@ -226,7 +226,7 @@ pub async fn works(world: &World, resolved: &Resolved, arrival: (Scheme, Option<
     }
     let mut headers = RequestHeaders::default();
     policy::tell_arrival(None, arrival, &mut headers);
-    let answer = super::send(world, resolved, own_request(Method::GET, headers)).await;
+    let answer = super::send(world, resolved, &mut own_request(Method::GET, headers)).await;
     answer.is_ok_and(|answer| !answer.status.is_server_error())
 }
 

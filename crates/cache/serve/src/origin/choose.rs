@@ -18,7 +18,7 @@ use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
 use ports::resolved::Resolved;
-use ports::{OriginAnswer, OriginError};
+use ports::{OriginAnswer, OriginError, boxed};
 use wire::limits::Claim;
 
 use crate::cache_request::Occasion;
@@ -35,16 +35,20 @@ type Answered = Result<OriginAnswer, OriginError>;
 pub fn send<'a>(
     world: &'a World,
     resolved: &'a Resolved,
-    outgoing: Outgoing,
+    outgoing: &'a mut Outgoing,
 ) -> BoxFuture<'a, Answered> {
     match resolved.behavior().esi && outgoing.headers.base().contains_key(RANGE) {
         true => whole_if_template(world, resolved, outgoing).boxed(),
-        false => choose_and_send(world, resolved, outgoing).boxed(),
+        false => boxed(|| choose_and_send(world, resolved, outgoing)),
     }
 }
 
 /// Asks again without the range if that is of an ESI template: no page can be made of a part.
-async fn whole_if_template(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
+async fn whole_if_template(
+    world: &World,
+    resolved: &Resolved,
+    outgoing: &mut Outgoing,
+) -> Answered {
     let again = outgoing.again();
     let answer = Box::pin(choose_and_send(world, resolved, outgoing)).await?;
     let is_part = matches!(answer.status.as_u16(), 206 | 416);
@@ -57,10 +61,10 @@ async fn whole_if_template(world: &World, resolved: &Resolved, outgoing: Outgoin
     drop(answer);
     again.headers.remove(&RANGE);
     again.headers.remove(&IF_RANGE);
-    Box::pin(choose_and_send(world, resolved, again)).await
+    Box::pin(choose_and_send(world, resolved, &mut again)).await
 }
 
-async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
+async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: &mut Outgoing) -> Answered {
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     let Some(first) = distribution.origin_of(behavior) else {
         return Err(OriginError::Unreachable("the site has no such origin".into()));
@@ -77,16 +81,14 @@ async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing)
     if let Some(group) = group.filter(|group| group.is_pool()) {
         return Box::pin(pool::send(&line, group, outgoing)).await;
     }
-    let Some(again) = outgoing.again() else {
-        line.admitted(first, &outgoing)?;
+    if !outgoing.may_be_repeated() {
+        line.admitted(first, outgoing)?;
         return line.once(first, outgoing).await;
-    };
+    }
     let second = group.and_then(|group| distribution.origin_called(group.members.get(1)?));
     match group.zip(second) {
-        Some((group, second)) => {
-            Box::pin(line.either(group, [first, second], [outgoing, again])).await
-        }
-        None => line.alone(first, [outgoing, again]).await,
+        Some((group, second)) => Box::pin(line.either(group, [first, second], outgoing)).await,
+        None => line.alone(first, outgoing).await,
     }
 }
 
@@ -122,9 +124,8 @@ impl Line<'_> {
     }
 
     /// Asks an origin that has no substitute.
-    async fn alone(&self, origin: &Origin, [outgoing, again]: [Outgoing; 2]) -> Answered {
-        let health = self.admitted(origin, &outgoing)?;
-        let again = again.repeated();
+    async fn alone(&self, origin: &Origin, outgoing: &mut Outgoing) -> Answered {
+        let health = self.admitted(origin, outgoing)?;
         let mut answered = self.hedged(origin, outgoing).await;
         for repeated in 0..origin.connection_attempts.saturating_sub(1) {
             let is_repeated = match answered {
@@ -138,10 +139,12 @@ impl Line<'_> {
                 // A connection that broke was tried again already.
                 _ => false,
             };
-            let allowed = is_repeated.then(|| again.again()).flatten();
-            let Some(next) = allowed else { break };
+            if !is_repeated {
+                break;
+            }
             self.world.host.sleep(backoff(repeated, self.world.host.dice() as u64)).await;
-            answered = self.once(origin, next).await;
+            outgoing.occasion = Occasion::Repetition;
+            answered = self.once(origin, outgoing).await;
         }
         answered
     }
@@ -151,16 +154,16 @@ impl Line<'_> {
         &self,
         group: &OriginGroup,
         [first, second]: [&Origin; 2],
-        [outgoing, again]: [Outgoing; 2],
+        outgoing: &mut Outgoing,
     ) -> Answered {
         if group.always_try_primary && outgoing.occasion != Occasion::Completion {
             let answered = self.once(first, outgoing).await;
             let has_failed = fails_over(group, &answered);
-            return if has_failed { self.hedged(second, again).await } else { answered };
+            return if has_failed { self.hedged(second, outgoing).await } else { answered };
         }
         let host = &self.world.host;
-        let health = self.health(first, &outgoing);
-        let others = self.health(second, &outgoing).admission(host.now());
+        let health = self.health(first, outgoing);
+        let others = self.health(second, outgoing).admission(host.now());
         let fails = |answered: &Answered| fails_over(group, answered);
         let choice = match (outgoing.occasion, others) {
             // The body has probably broken off at the first one.
@@ -170,7 +173,7 @@ impl Line<'_> {
         let patience = match choice {
             Choice::Nobody(fault) => return Err(OriginError::Avoided(fault)),
             Choice::Second => {
-                let outgoing = Outgoing { occasion: Occasion::Wish, ..outgoing };
+                outgoing.occasion = Occasion::Wish;
                 return self.hedged(second, outgoing).await;
             }
             // That it takes long says nothing about the origin.
@@ -181,6 +184,7 @@ impl Line<'_> {
             Choice::FirstThenBoth(patience) => patience,
         };
         let began = host.now();
+        let again = &mut outgoing.head();
         let late = match within(&*self.world.host, patience, self.once(first, outgoing).boxed())
             .await
         {
@@ -203,7 +207,7 @@ impl Line<'_> {
     fn hedged<'a>(
         &'a self,
         origin: &'a Origin,
-        outgoing: Outgoing,
+        outgoing: &'a mut Outgoing,
     ) -> impl Future<Output = Answered> + 'a {
         // A request that only waits for its turn gains nothing from a second one.
         let may_hedge = origin.hedge
@@ -215,17 +219,18 @@ impl Line<'_> {
         }
     }
 
-    async fn twice_if_late(&self, origin: &Origin, outgoing: Outgoing) -> Answered {
-        let health = self.health(origin, &outgoing);
+    async fn twice_if_late(&self, origin: &Origin, outgoing: &mut Outgoing) -> Answered {
+        let health = self.health(origin, outgoing);
         let usual = health.hedge_after(self.world.host.now());
-        let Some((patience, again)) = usual.and_then(|usual| Some((usual, outgoing.again()?)))
+        let Some((patience, mut again)) = usual.and_then(|usual| Some((usual, outgoing.again()?)))
         else {
             return self.once(origin, outgoing).await;
         };
         match within(&*self.world.host, patience, self.once(origin, outgoing).boxed()).await {
             Either::Left(answered) => answered,
             Either::Right(late) if health.allows_extra() => {
-                let other = self.once(origin, again.repeated()).boxed();
+                again.occasion = Occasion::Repetition;
+                let other = self.once(origin, &mut again).boxed();
                 best(late, other, Result::is_ok).await.into_inner()
             }
             Either::Right(late) => late.await,
@@ -235,7 +240,7 @@ impl Line<'_> {
     fn once<'a>(
         &'a self,
         origin: &'a Origin,
-        outgoing: Outgoing,
+        outgoing: &'a mut Outgoing,
     ) -> impl Future<Output = Answered> + 'a {
         exchange::with(self.world, self.resolved, origin, outgoing, Purpose::Viewers)
     }

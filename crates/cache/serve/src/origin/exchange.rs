@@ -36,7 +36,7 @@ pub(crate) async fn with(
     world: &World,
     resolved: &Resolved,
     origin: &Origin,
-    mut outgoing: Outgoing,
+    outgoing: &mut Outgoing,
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
     let site = &resolved.distribution.name;
@@ -48,10 +48,10 @@ pub(crate) async fn with(
     let permit = OriginPermit::check(&*world.ledger, site, origin);
     let permit = permit.inspect_err(|error| report(Err(error)))?;
     let party = outgoing.party;
-    let demand = outgoing.demand.take();
+    let demand = outgoing.demand.clone();
     let limit = world.limit(site, origin);
     let has_share = limit.as_ref().is_none_or(|limit| limit.has_share(world.host.now()));
-    let relay = ways::choose(world, resolved, (origin, has_share), &health, &outgoing);
+    let relay = ways::choose(world, resolved, (origin, has_share), &health, outgoing);
     // `requests_max` counts at the node that connects. A relay of 0.6 leaves that to this one.
     let is_counted_here = relay.is_none() || has_share && !world.all_speak::<8>();
     let mut place = match limit.clone().filter(|_| is_counted_here) {
@@ -64,9 +64,7 @@ pub(crate) async fn with(
         }
         None => None,
     };
-    let occasion = outgoing.occasion;
-    let changes = Changes::of(&outgoing, origin, resolved);
-    let original_head = outgoing.original_head.clone();
+    let changes = Changes::of(outgoing, origin, resolved);
     let host = &resolved.requested_url.host;
     let requested = origin.access.is_some().then(|| outgoing.headers.base().authority(host));
     let mut request = outgoing.address(world, origin, resolved);
@@ -82,7 +80,7 @@ pub(crate) async fn with(
         changes.apply(world, answer.status, &mut answer.headers);
         return Ok(answer);
     }
-    let sent = health.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
+    let sent = health.send(world.host.now(), outgoing.occasion).ok_or(OriginError::Overloaded)?;
     let under_way = health.begin();
     let decided = match (confined, relay) {
         (Ok(()), None) => None,
@@ -113,7 +111,7 @@ pub(crate) async fn with(
     }
     answered.map(|answer| {
         let mut answer = operation.screen(answer);
-        if let Some(slot) = original_head {
+        if let Some(slot) = &outgoing.original_head {
             slot.get_or_init(|| (answer.status, answer.headers.clone()));
         }
         changes.apply(world, answer.status, &mut answer.headers);

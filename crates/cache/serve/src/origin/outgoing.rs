@@ -1,5 +1,6 @@
 //! A request on its way to an origin, before it is known which one gets it.
 
+use std::mem;
 use std::sync::{Arc, OnceLock};
 
 use arrayvec::ArrayString;
@@ -22,7 +23,8 @@ use crate::world::health::queue::FillDemand;
 
 const VIA_BYTES_MAX: usize = "1.1 ".len() + NAME_BYTES_MAX + ".shoal".len();
 
-/// A request that is being sent to an origin.
+/// A request that is being sent to an origin. Each attempt borrows it, and one that may not be repeated
+/// leaves nothing of it.
 pub struct Outgoing {
     pub method: Method,
     /// End-to-end header fields of the viewer, which repetitions share.
@@ -100,11 +102,6 @@ impl Outgoing {
         }
     }
 
-    /// The same request as a repetition of another one to the same origin.
-    pub(super) fn repeated(self) -> Outgoing {
-        Outgoing { occasion: Occasion::Repetition, ..self }
-    }
-
     /// Whether it reaches `origin` with TLS.
     pub(super) fn uses_tls(&self, origin: &Origin) -> bool {
         let follows = origin.protocol_policy == OriginProtocolPolicy::MatchViewer;
@@ -114,13 +111,16 @@ impl Outgoing {
     /// Addresses the request with the URL that `origin` uses, adds the origin's own header fields,
     /// and signs it with `Via` and `CDN-Loop`.
     pub(super) fn address(
-        self,
+        &mut self,
         world: &World,
         origin: &Origin,
         resolved: &Resolved,
     ) -> OriginRequest {
         let tls = self.uses_tls(origin);
-        let Outgoing { method, mut headers, body, websocket, interim, party, behalf, .. } = self;
+        let mut headers = match self.may_be_repeated() {
+            true => self.headers.clone(),
+            false => mem::take(&mut self.headers),
+        };
         let Resolved { distribution, requested_url, .. } = resolved;
         let requested = headers.base().authority(&requested_url.host);
         let is_raw = headers.base().metadata.has_raw_query;
@@ -147,7 +147,7 @@ impl Outgoing {
             headers.edit().insert(custom.name.as_header(), value);
         }
         let resource = policy::resource(distribution, &requested_url.path);
-        let target = policy::forwarded_target(resolved.behavior(), behalf, &resource);
+        let target = policy::forwarded_target(resolved.behavior(), self.behalf, &resource);
         let below = origin.origin_path.as_ref().map_or("", |path| path.as_str());
         let target =
             String::with_capacity(below.len() + target.as_str().len()) + below + target.as_str();
@@ -155,18 +155,17 @@ impl Outgoing {
         let host = resolved.behavior().host_for(origin, &requested);
         let is_shared = distribution.shared_host(resolved.behavior()).is_some();
         let forwarded_host = (host != requested && !is_shared).then_some(requested);
-        let interim = interim.map(relayed);
         OriginRequest {
-            method,
+            method: self.method.clone(),
             tls,
             host,
             forwarded_host,
             target,
             headers,
-            body,
-            websocket,
-            interim,
-            party,
+            body: mem::replace(&mut self.body, Body::Empty),
+            websocket: self.websocket.take(),
+            interim: self.interim.clone().map(relayed),
+            party: self.party,
             site: None,
             connection: self.connection,
         }

@@ -75,9 +75,14 @@ fn share(stream: &mut BodyStream) -> Unread {
 }
 
 impl Spare {
-    /// The request, if it has failed with `error` before any of it was sent.
-    pub(super) fn after(self, error: &OriginError) -> Option<Outgoing> {
-        let mut outgoing = was_not_sent(error).then_some(self.outgoing)?;
+    /// Puts the request back into `outgoing`, if it has failed with `error` before any of it was sent.
+    pub(super) fn restore(self, outgoing: &mut Outgoing, error: &OriginError) -> bool {
+        let unsent = was_not_sent(error).then(|| self.unread()).flatten();
+        unsent.map(|it| *outgoing = it).is_some()
+    }
+
+    fn unread(self) -> Option<Outgoing> {
+        let mut outgoing = self.outgoing;
         if let Some((unread, bytes)) = self.body {
             outgoing.body = Body::Stream { stream: unread.lock().take()?, bytes };
         }

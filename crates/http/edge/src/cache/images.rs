@@ -128,7 +128,7 @@ async fn private(
     request: &CacheRequest,
     account: &mut Account,
 ) -> Option<Response> {
-    let mut answer = pass::for_viewer(world, request, pass::outgoing(request)).await.ok()?;
+    let mut answer = pass::for_viewer(world, request, &mut pass::outgoing(request)).await.ok()?;
     (is_image(&answer.head) || answer.head.status == StatusCode::NOT_MODIFIED).then_some(())?;
     image::forbid_storing(&mut answer.head.headers);
     answer.head.headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));

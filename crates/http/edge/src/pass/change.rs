@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use model::limits::{CHANGES_MAX, SCOPES_MAX};
 use model::{Attributes, DistributionName, Scope, UnsafeMethods};
 use ports::resolved::Resolved;
-use ports::{Host, Noted, OriginAnswer, OriginError};
+use ports::{Host, Noted, OriginAnswer, OriginError, boxed};
 use serve::origin::{self, Outgoing};
 use serve::{Quota, QuotaPermit, World};
 
@@ -56,13 +56,17 @@ pub(crate) struct Changed {
 pub(crate) async fn make(
     edge: &Edge,
     resolved: &Resolved,
-    outgoing: Outgoing,
+    mut outgoing: Outgoing,
     purges: Option<RulePurges>,
 ) -> Result<Changed, OriginError> {
     let permit = edge.changes.begin(&resolved.distribution.name).ok_or(OriginError::Overloaded)?;
-    let exchange =
-        exchange_and_purge(edge.world.clone(), resolved.clone(), outgoing, purges, permit);
-    even_if_dropped(&*edge.world.host, exchange.boxed()).await
+    let world = edge.world.clone();
+    let resolved = resolved.clone();
+    let exchange = boxed(|| async move {
+        let _permit = permit;
+        exchange_and_purge(&world, &resolved, &mut outgoing, purges).await
+    });
+    even_if_dropped(&*edge.world.host, exchange).await
 }
 
 /// Awaits `exchange`, which goes on in a task if the viewer leaves.
@@ -96,14 +100,13 @@ impl<T> Drop for Unfinished<'_, T> {
 }
 
 async fn exchange_and_purge(
-    world: Arc<World>,
-    resolved: Resolved,
-    outgoing: Outgoing,
+    world: &World,
+    resolved: &Resolved,
+    outgoing: &mut Outgoing,
     purges: Option<RulePurges>,
-    _permit: QuotaPermit,
 ) -> Result<Changed, OriginError> {
-    let write = invalidate::write_of(&resolved, &outgoing);
-    let answer = origin::send(&world, &resolved, outgoing).await?;
+    let write = invalidate::write_of(resolved, outgoing);
+    let answer = origin::send(world, resolved, outgoing).await?;
     if let Some(purges) = purges {
         purges.after(answer.status, &answer.headers);
     }
@@ -123,7 +126,7 @@ async fn exchange_and_purge(
         }
     }
     let guessed = write.guessed(answer.status, &resolved.stored_url);
-    let purge = invalidate::everywhere(&world, &resolved, scopes, guessed);
+    let purge = invalidate::everywhere(world, resolved, scopes, guessed);
     Ok(Changed { answer, purge })
 }
 

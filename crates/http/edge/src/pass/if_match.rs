@@ -27,7 +27,7 @@ pub(super) async fn restore(
     for name in write.headers.base().keys().filter(is_about_write) {
         headers.remove(name);
     }
-    let Ok(answer) = origin::send(world, resolved, read).await else { return };
+    let Ok(answer) = origin::send(world, resolved, &mut read).await else { return };
     let is_presigned = write.method == Method::PUT && answer.status == StatusCode::FORBIDDEN;
     if is_presigned || caching::Validators::strong(&answer.headers).etag.is_some() {
         write.headers.edit().insert(IF_MATCH, strong);

@@ -45,7 +45,7 @@ pub(super) async fn send(
     outgoing.relayed_by.clone_from(&relayed_by);
     let answered = match RulePurges::of(edge, &request) {
         Some(purges) => Box::pin(send_and_purge(edge, sent.clone(), outgoing, purges)).await,
-        None => serve::pass::for_viewer(world, sent, outgoing).await.map_err(Refusal::from),
+        None => serve::pass::for_viewer(world, sent, &mut outgoing).await.map_err(Refusal::from),
     };
     if let Some((lookup, replaced)) = lookup.as_mut().zip(replaced) {
         lookup.put_back(replaced);
@@ -106,14 +106,14 @@ fn way(request: &CacheRequest, relayed_by: Option<&NodeName>) -> String {
 async fn send_and_purge(
     edge: &Edge,
     request: CacheRequest,
-    outgoing: Outgoing,
+    mut outgoing: Outgoing,
     purges: RulePurges,
 ) -> Result<Box<UpstreamResponse>, Refusal> {
     let permit = edge.changes.begin(&request.resolved.distribution.name);
     let permit = permit.ok_or(Refusal::Failed(Failure::Overloaded))?;
     let world = edge.world.clone();
     let exchange = async move {
-        let answer = serve::pass::for_viewer(&world, &request, outgoing).await?;
+        let answer = serve::pass::for_viewer(&world, &request, &mut outgoing).await?;
         purges.after(answer.head.status, &answer.head.headers);
         drop(permit);
         Ok(answer)

@@ -78,7 +78,7 @@ pub(super) async fn open(
     outgoing.websocket = request.websocket.take().map(|sent| traffic.of_viewer(sent));
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(caching::Why::Method);
-    let answer = origin::send(world, &resolved, outgoing).await;
+    let answer = origin::send(world, &resolved, &mut outgoing).await;
     let answer = answer.map_err(|error| Refusal::Failed(origin::failure_of(error)))?;
     let OriginAnswer { status, mut headers, body } = answer;
     if status == StatusCode::SWITCHING_PROTOCOLS {

@@ -64,7 +64,7 @@ pub(super) async fn send(
     let changed = if may_invalidate || purges.is_some() {
         change::make(edge, &resolved, outgoing, purges).await
     } else {
-        let answer = origin::send(world, &resolved, outgoing).await;
+        let answer = origin::send(world, &resolved, &mut outgoing).await;
         answer.map(|answer| Changed { answer, purge: None })
     };
     if needs_http2 {

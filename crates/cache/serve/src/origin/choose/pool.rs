@@ -53,7 +53,11 @@ pub fn member_for(
     Some(members.states[members.next(world)?].mark)
 }
 
-pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Outgoing) -> Answered {
+pub(super) async fn send(
+    line: &Line<'_>,
+    group: &OriginGroup,
+    outgoing: &mut Outgoing,
+) -> Answered {
     let world = line.world;
     let affinity = affinity(outgoing.headers.base().metadata.pool_member, outgoing.party);
     let mut members = Members::of(world, line.resolved, affinity, |it| outgoing.uses_tls(it));
@@ -72,17 +76,16 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
         }
         // A response that is not wanted must not keep its connection.
         drop(answered);
-        let next = match outgoing.again() {
-            Some(again) => {
+        let has_next = match outgoing.may_be_repeated() {
+            true => {
                 // Only its own member has the viewer's session, or the object's `ETag`.
                 let admission = if is_own { Admission::Go } else { admission };
                 (origin, answered) =
                     read(line, group, (origin, admission), &members, outgoing).await;
                 if !is_private
                     && answered.as_ref().is_ok_and(|it| lacks_file(line.resolved, origin, it))
-                    && let Some(copy) = again.again()
                     && let Some((other, answer)) =
-                        Box::pin(find_file(line, &mut members, copy, &mut answered)).await
+                        Box::pin(find_file(line, &mut members, outgoing, &mut answered)).await
                 {
                     origin = other;
                     answered = Ok(answer);
@@ -90,17 +93,17 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
                 }
                 // The adaptive limits of the others are reached too, or it would have gone there.
                 let is_shed = matches!(answered, Err(OriginError::Overloaded))
-                    && again.demand.is_some()
+                    && outgoing.demand.is_some()
                     && origin.requests_max.is_none();
-                (has_failed(group, &answered) && !is_shed).then_some(again)
+                has_failed(group, &answered) && !is_shed
             }
-            None => {
-                if origin.is_relayed() || line.health(origin, &outgoing).ways.lock().has_relay() {
+            false => {
+                if origin.is_relayed() || line.health(origin, outgoing).ways.lock().has_relay() {
                     unsent::buffer(&mut outgoing.body).await?;
                 }
-                let spare = unsent::keep(&mut outgoing);
+                let spare = unsent::keep(outgoing);
                 answered = line.once(origin, outgoing).await;
-                answered.as_ref().err().and_then(|error| spare.after(error))
+                answered.as_ref().is_err_and(|error| spare.restore(outgoing, error))
             }
         };
         // With `Content-Location`, the response to a `POST` may be stored too.
@@ -113,10 +116,11 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
             let member = PoolMember { mark: policy::pool::mark(origin), is_substitute: is_own_up };
             stored::set_pool_member(&mut answer.headers, member);
         }
-        let Some(next) = next else { break };
+        if !has_next {
+            break;
+        }
         is_own_up |= is_own
             && !matches!(answered, Err(OriginError::Unreachable(_) | OriginError::Unconnected(_)));
-        outgoing = next;
     }
     answered
 }
@@ -128,15 +132,15 @@ async fn read<'a>(
     group: &OriginGroup,
     (origin, admission): (&'a Origin, Admission),
     members: &Members<'a>,
-    outgoing: Outgoing,
+    outgoing: &mut Outgoing,
 ) -> (&'a Origin, Answered) {
     let world = line.world;
     let is_probe = admission == Admission::Probe && !origin.may_be_quiet(outgoing.headers.base());
     let other = (is_probe || origin.health_check.is_some()).then(|| members.next(world)).flatten();
-    let Some((other, again)) = other.and_then(|at| Some((at, outgoing.again()?))) else {
+    let Some((other, mut again)) = other.and_then(|at| Some((at, outgoing.again()?))) else {
         return (origin, line.hedged(origin, outgoing).await);
     };
-    let health = line.health(origin, &outgoing);
+    let health = line.health(origin, outgoing);
     let began = world.host.now();
     let is_late = async {
         match choose(admission, Some(members.states[other].admission)) {
@@ -153,7 +157,7 @@ async fn read<'a>(
         Either::Left((answered, _)) => return (origin, answered),
         Either::Right(((), late)) => late,
     };
-    let second = line.once(members.origins[other], again).boxed();
+    let second = line.once(members.origins[other], &mut again).boxed();
     match best(late, second, |answered| !has_failed(group, answered)).await {
         Either::Left(answered) => (origin, answered),
         Either::Right(answered) => {
@@ -169,7 +173,7 @@ async fn read<'a>(
 async fn find_file<'a>(
     line: &Line<'_>,
     members: &mut Members<'a>,
-    outgoing: Outgoing,
+    outgoing: &mut Outgoing,
     first: &mut Answered,
 ) -> Option<(&'a Origin, OriginAnswer)> {
     // That frees its connection.
@@ -186,7 +190,7 @@ async fn find_file<'a>(
         };
         let (origin, _) =
             members.take(members.next(line.world).filter(|at| is_active(&members.states[*at]))?);
-        let request = line.once(origin, outgoing.again()?).boxed();
+        let request = line.once(origin, outgoing).boxed();
         if let Either::Left(Ok(answer)) = within(&*line.world.host, SEARCH_TIMEOUT, request).await
             && matches!(answer.status.as_u16(), 200 | 206 | 304 | 410)
             && !lacks_file(line.resolved, origin, &answer)
