@@ -26,6 +26,9 @@ const RECORD_BYTES: usize = 16 * 1024;
 const SMALL_RECORD_BYTES: usize = 1_400;
 /// So many records at the start of a connection are small: the first two round trips.
 const SMALL_RECORDS: usize = 32;
+/// Bytes of a full DATA frame that are copied to fill the next record. Each frame leaves nine more
+/// than the last, so a longer rest gets a record of its own.
+const BULK_REST_BYTES_MAX: usize = 1_024;
 /// Bytes for one write: all that the streams may pass on, with the headers of its frames.
 const BATCH_BYTES: usize = OUTFLOW_BYTES_MAX as usize + 2 * RECORD_BYTES;
 /// Bytes that rustls may keep: a batch, with the headers and tags of its records.
@@ -126,7 +129,7 @@ impl<S: Socket> Shared<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Encrypts the full records that the batch and `slices` make, and returns how many bytes of
+    /// Encrypts the records that the batch and `slices` make, and returns how many bytes of
     /// `slices` are in them.
     fn encrypt(&mut self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
         let Some(tls) = self.stream.tls() else { return Ok(0) };
@@ -134,7 +137,10 @@ impl<S: Socket> Shared<S> {
         let slice = |at: usize| slices.get(at).map_or(&[][..], |slice| &slice[..]);
         let parts = [&self.batch[self.written..], slice(0), slice(1)];
         let bytes = parts.iter().map(|part| part.len()).sum::<usize>();
-        let mut left = (bytes - bytes % RECORD_BYTES).min(BATCH_BYTES - self.encrypted);
+        let rest = bytes % RECORD_BYTES;
+        let is_rest_kept = rest <= BULK_REST_BYTES_MAX || parts[2].len() < RECORD_BYTES;
+        let kept = if is_rest_kept { rest } else { 0 };
+        let mut left = (bytes - kept).min(BATCH_BYTES - self.encrypted);
         if left == 0 || self.small_records_left > 0 {
             return Ok(0);
         }
