@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::{Buf, BytesMut};
+use futures_util::FutureExt;
 use http_core::tls::HTTP_2;
 use ports::Handshake;
 use tokio::io::AsyncReadExt;
@@ -84,20 +85,27 @@ pub(crate) async fn serve_secured<S: Socket>(
         return tracing::debug!(viewer = %guest.viewer, %error, "connection closed");
     }
     let Guest { stream, viewer, place } = guest;
-    let handshake = Box::pin(security.secure(stream, input, &*terms.visit));
-    let (stream, host) = match in_time(&terms, accepted, handshake).await {
-        Ok(secured) => secured,
+    // Each phase is boxed, so that an idle connection has no room for the others.
+    let handshake = Box::pin(async {
+        let secured = in_time(&terms, accepted, security.secure(stream, input, &*terms.visit));
+        let (stream, host) = secured.await?;
+        let session = stream.get_ref().1;
+        let has_http2 = session.alpn_protocol() == Some(HTTP_2);
+        let handshake = Handshake { host, certificate: client_certificate::chain(session) };
+        let caller = Caller::new(viewer, Some(handshake), settings::names(session), place.seat());
+        let input = BytesMut::new();
+        Ok::<_, Unopened>(match has_http2 {
+            true => http2::serve(&terms, stream, caller, &place, input, accepted).boxed(),
+            false => {
+                http1::connection::serve(&terms, stream, caller, &place, input, accepted).boxed()
+            }
+        })
+    });
+    let requests = match handshake.await {
+        Ok(requests) => requests,
         Err(error) => return tracing::debug!(%viewer, %error, "no TLS connection"),
     };
-    let has_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP_2);
-    let tls = settings::names(stream.get_ref().1);
-    let handshake = Handshake { host, certificate: client_certificate::chain(stream.get_ref().1) };
-    let caller = Caller::new(viewer, Some(handshake), tls, place.seat());
-    let input = BytesMut::new();
-    match has_http2 {
-        true => Box::pin(http2::serve(&terms, stream, caller, &place, input, accepted)).await,
-        false => http1::connection::serve(&terms, stream, caller, &place, input, accepted).await,
-    }
+    requests.await;
 }
 
 /// Runs a step that must end before the first request is due.

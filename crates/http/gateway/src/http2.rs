@@ -52,31 +52,40 @@ const FIELD_OVERHEAD: usize = 32;
 const PSEUDO_FIELDS: usize = 1024;
 
 /// Serves a connection that was accepted at `accepted`; `input` has the bytes read so far.
-pub(crate) async fn serve<S: Socket>(
-    terms: &Terms,
+pub(crate) fn serve<'a, S: Socket>(
+    terms: &'a Terms,
     stream: S,
     caller: Caller,
-    place: &Place,
+    place: &'a Place,
     input: BytesMut,
     accepted: Instant,
-) {
+) -> impl Future<Output = ()> {
     let pulse = Pulse::begin(terms.limits.stall);
     let (stream, flusher) = batched::split(stream);
     let mut handshake = handshake(Watched::new(stream, input, Arc::clone(&pulse)));
-    // A viewer may wait for our SETTINGS before it sends its preface.
-    let handshake = poll_fn(|cx| match handshake.poll_unpin(cx) {
-        Poll::Pending => match flusher.poll_flush(cx) {
-            Poll::Ready(Err(error)) => Poll::Ready(Err(error)),
-            Poll::Ready(Ok(())) | Poll::Pending => Poll::Pending,
-        },
-        Poll::Ready(streams) => Poll::Ready(streams.map_err(io::Error::other)),
-    });
-    match time::timeout_at(accepted + terms.limits.head, handshake).await {
-        Ok(Ok(streams)) => {
-            Connection::new(terms, (caller, place), (streams, flusher), pulse).run().await;
+    // Boxed, since the future of the connection would keep room for it.
+    let opening = Box::pin(async move {
+        // A viewer may wait for our SETTINGS before it sends its preface.
+        let handshake = poll_fn(|cx| match handshake.poll_unpin(cx) {
+            Poll::Pending => match flusher.poll_flush(cx) {
+                Poll::Ready(Err(error)) => Poll::Ready(Err(error)),
+                Poll::Ready(Ok(())) | Poll::Pending => Poll::Pending,
+            },
+            Poll::Ready(streams) => Poll::Ready(streams.map_err(io::Error::other)),
+        });
+        match time::timeout_at(accepted + terms.limits.head, handshake).await {
+            Ok(Ok(streams)) => {
+                let connection = Connection::new(terms, (caller, place), (streams, flusher), pulse);
+                return Some(Box::new(connection));
+            }
+            Ok(Err(error)) => tracing::debug!(viewer = %caller, %error, "connection broke"),
+            Err(_) => tracing::debug!(viewer = %caller, "the HTTP/2 handshake took too long"),
         }
-        Ok(Err(error)) => tracing::debug!(viewer = %caller, %error, "connection broke"),
-        Err(_) => tracing::debug!(viewer = %caller, "the HTTP/2 handshake took too long"),
+        None
+    });
+    async move {
+        let Some(mut connection) = opening.await else { return };
+        connection.run().await;
     }
 }
 

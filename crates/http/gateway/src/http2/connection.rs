@@ -115,7 +115,7 @@ impl<'a, S: Socket> Connection<'a, S> {
     }
 
     /// Runs until the connection ends or is closed.
-    pub(crate) async fn run(mut self) {
+    pub(crate) async fn run(&mut self) {
         let viewer = self.caller.address;
         loop {
             // h2 does not wake itself for what it is told here, such as to close.
