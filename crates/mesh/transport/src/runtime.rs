@@ -37,7 +37,7 @@ pub fn take_peer_bytes() -> u64 {
 /// The runtime, and which of its tasks yield first. Each turn costs a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Batching {
-    /// All of them: between nodes, one connection carries the bodies of many viewers.
+    /// All but those that last sent much: between nodes, one connection carries the bodies of many viewers.
     Always,
     /// Those that last sent little. The others fill their datagrams anyway, or only receive.
     SmallWrites,
@@ -48,7 +48,7 @@ impl Runtime for Batching {
         let batching = *self;
         // quinn ends its tasks when their connection or endpoint is dropped.
         tokio::spawn(async move {
-            let mut sends_little = false;
+            let mut gives_way = batching == Batching::Always;
             loop {
                 let mut state = poll!(task.as_mut());
                 // quinn yields after twenty datagrams.
@@ -56,7 +56,7 @@ impl Runtime for Batching {
                     state = poll!(task.as_mut());
                 }
                 if let bytes @ 1.. = coalescing::take_sent_bytes() {
-                    sends_little = bytes < BULK_BYTES_MIN;
+                    gives_way = bytes < BULK_BYTES_MIN;
                     if batching == Batching::Always {
                         PEER_BYTES.fetch_add(bytes as u64, Ordering::Relaxed);
                     }
@@ -70,7 +70,7 @@ impl Runtime for Batching {
                 if state.is_ready() {
                     return;
                 }
-                if sends_little || batching == Batching::Always {
+                if gives_way {
                     give_way().await;
                 }
             }
