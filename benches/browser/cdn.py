@@ -15,7 +15,7 @@ import traffic
 import viewers
 from harness.bench import run
 from harness.processes import program
-from rows import HOST, KIB, MIX_KIB, SESSION, UNIQUE, Row, Site, image
+from rows import ANONYMOUS, HOST, KIB, MIX_KIB, SESSION, UNIQUE, Row, Site, image
 from samples import Sample, take
 from scenarios import Scenario, Workload
 from servers import HAPROXY, NGINX, NodeSettings, Server, Setup
@@ -142,16 +142,18 @@ CDN = [
         hits(TAIL, 12_000, 4, TAIL_WEIGHTS),
     ),
     beside_nginx("video", "video segments of 2 MiB from disk", hits(SEGMENTS, 400, 1)),
-    beside_nginx("fill", "new objects of 16 KiB", new(image(16, UNIQUE), 8_000, ONE_NODE, {})),
+    beside_nginx(
+        "fill", "new objects of 16 KiB", new(image(16, UNIQUE), 8_000, ONE_NODE, ANONYMOUS)
+    ),
     beside_both(
         "tiers",
         "new objects of 16 KiB through three tiers",
-        new(image(16, UNIQUE), 3_200, TIERS, {}),
+        new(image(16, UNIQUE), 3_200, TIERS, ANONYMOUS),
     ),
     beside_both(
         "tiers-video",
         "new segments through three tiers",
-        new(image(SEGMENT_KIB, UNIQUE), 64, TIERS, {}),
+        new(image(SEGMENT_KIB, UNIQUE), 64, TIERS, ANONYMOUS),
     ),
     Scenario("h3-video", "segments from memory over HTTP/3", Workload(video_over_http3, ONE_NODE)),
 ]
