@@ -65,8 +65,8 @@ def start() -> Iterator[Origin]:
     """It also makes the directory and the certificate of the caches."""
     with (
         tempfile.TemporaryDirectory(prefix="shoal-bench-") as directory,
-        delaying() as delay,
-        websocket.echoing() as echo,
+        serving(Delay) as delay,
+        serving(websocket.Echo) as echo,
     ):
         home = Path(directory)
         write_files(home / "files")
@@ -107,18 +107,20 @@ def write_certificate(home: Path) -> None:
     (home / "site.pem").write_text(key.read_text() + chain.read_text())
 
 
+class Delay(BaseHTTPRequestHandler):
+    """nginx cannot sleep without a module, so it asks this server first."""
+
+    def do_GET(self) -> None:
+        time.sleep(DELAY_SECONDS)
+        self.send_response_only(200)
+        self.send_header("X-Accel-Redirect", image(256))
+        self.end_headers()
+
+
 @contextmanager
-def delaying() -> Iterator[int]:
-    """nginx cannot sleep without a module, so it asks this server first. Yields the port."""
-
-    class Delay(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            time.sleep(DELAY_SECONDS)
-            self.send_response_only(200)
-            self.send_header("X-Accel-Redirect", image(256))
-            self.end_headers()
-
-    with ThreadingHTTPServer(("127.0.0.1", 0), Delay) as server:
+def serving(handler: type[BaseHTTPRequestHandler]) -> Iterator[int]:
+    """Yields the port."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             yield server.server_port

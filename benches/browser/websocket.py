@@ -3,10 +3,8 @@
 import base64
 import hashlib
 import socket
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler
 
 import http1
 from rows import HOST
@@ -62,14 +60,3 @@ class Echo(BaseHTTPRequestHandler):
         with suppress(ConnectionError):
             while piece := self.connection.recv(1 << 16):
                 self.connection.sendall(piece)
-
-
-@contextmanager
-def echoing() -> Iterator[int]:
-    """Yields the port."""
-    with ThreadingHTTPServer(("127.0.0.1", 0), Echo) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield server.server_port
-        finally:
-            server.shutdown()
