@@ -70,7 +70,7 @@ async fn a_lost_answer_is_code_2_and_the_retry_applies_at_most_once() -> Result<
     // A refusal whose answer was lost is a refusal in the retry.
     let renew = "renew certificate nowhere.example";
     let key = key_of(&files.run(lossy, &format!("{renew} --json")).await?, "outcome-unknown")?;
-    node.run(&format!("{renew} --idempotency-key={key}")).await?.refuses(&["no alias"])?;
+    node.run(&format!("{renew} --idempotency-key={key}")).await?.refuses(&["no domain"])?;
     // One key for two changes swallows neither.
     for value in ["one", "two"] {
         node.run(&format!("kv put s k {value} --idempotency-key=deploy")).await?.well()?;

@@ -193,13 +193,13 @@ fn refusal_terms(refusal: &Refusal) -> Terms {
             (404, "no-such-certificate", "There is no such certificate")
         }
         Refusal::Uncovered { .. } => {
-            (409, "uncovered", "An alias would have no imported certificate")
+            (409, "uncovered", "A domain would have no imported certificate")
         }
         Refusal::VaultChanged => {
             (409, "vault-changed", "Private keys cannot be stored at the moment")
         }
         Refusal::NoSuchDistribution(_) => Fault::NoSuchDistribution.terms(),
-        Refusal::AliasTaken { .. } => (409, "alias-taken", "The alias is taken"),
+        Refusal::AliasTaken { .. } => (409, "alias-taken", "The domain is taken"),
         Refusal::DistributionChanged(_) => {
             (409, "distribution-changed", "Somebody else has changed the site")
         }

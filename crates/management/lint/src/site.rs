@@ -65,7 +65,7 @@ fn aliases(site: &Distribution, warnings: &mut Warnings) {
         alias.trim_start_matches("*.").contains('.') && alias.parse::<IpAddr>().is_err()
     };
     if site.orders_certificates() && !site.aliases.iter().any(|one| is_public_name(one.as_str())) {
-        let message = "orders nothing, since no alias is a full domain name: write domains = \
+        let message = "orders nothing, since no domain is a full name: write domains = \
             [\"www.example.org\"]";
         warnings.add("viewer_certificate.certificate", message);
     }

@@ -41,7 +41,7 @@ pub enum Refusal {
     #[error("no site is called {0}")]
     NoSuchDistribution(DistributionName),
     /// Another distribution has this alias.
-    #[error("the alias {host} belongs to the site {holder}")]
+    #[error("the domain {host} belongs to the site {holder}")]
     AliasTaken {
         /// The host.
         host: Host,
@@ -128,7 +128,7 @@ pub enum Refusal {
     CertificateImported(CertificateName),
     /// A distribution relies on imported certificates, and none covers an alias.
     #[error(
-        "the alias {alias} of the site {distribution} would have no imported \
+        "the domain {alias} of the site {distribution} would have no imported \
          certificate{}: import one with `shoal import certificate`", beside(.nearest)
     )]
     Uncovered {
@@ -143,7 +143,7 @@ pub enum Refusal {
     #[error("another edge works on the order for {0}")]
     OrderClaimed(Host),
     /// The mesh orders no certificate for the host.
-    #[error("{0} is no alias with certificate = \"auto\", or an imported certificate covers it")]
+    #[error("{0} is no domain with certificate = \"auto\", or an imported certificate covers it")]
     NotOrdered(Host),
     /// The mesh has an account with the certificate authority already, or uses another one.
     #[error("the mesh has another account with the CA")]

@@ -325,7 +325,7 @@ fn changed_grant(state: &State, site: &Distribution) -> Option<&'static str> {
             origin.changed_signed_part(first)
         } else if has_new_alias && matches!(origin.host, None | Some(HostHeader::Viewer)) {
             // The viewer's `Host` names the bucket.
-            Some("a new alias, while an origin with `access` has no `host`,")
+            Some("a new domain, while an origin with `access` has no `host`,")
         } else {
             None
         }

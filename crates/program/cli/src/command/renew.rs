@@ -21,7 +21,7 @@ enum What {
     ///
     /// The current one is served until the new one is issued. `shoal get certificates` shows it.
     Certificate {
-        /// The host, such as `www.example.org`: an alias with certificate = "auto".
+        /// The host, such as `www.example.org`: a domain with certificate = "auto".
         #[arg(value_parser = Host::from_input)]
         host: Host,
     },

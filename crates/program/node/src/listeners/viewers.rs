@@ -104,7 +104,7 @@ pub(crate) async fn keep_certificates(
             for (distribution, alias) in uncovered.difference(&reported) {
                 tracing::warn!(
                     %distribution, %alias,
-                    "no certificate covers this alias, so its viewers cannot use HTTPS here: add \
+                    "no certificate covers this domain, so its viewers cannot use HTTPS here: add \
                      one with `shoal import certificate`, or have it ordered (docs/guides/https.md)"
                 );
             }

@@ -86,7 +86,7 @@ impl Files {
         let other = sites.find(|one| one.name != *holder && one.aliases.contains(host));
         let other = other.map_or(holder, |one| &one.name);
         anyhow::anyhow!(
-            "{}: {other} has the alias \"{host}\", and so has {holder} in {}: give each site \
+            "{}: {other} has the domain \"{host}\", and so has {holder} in {}: give each site \
              its own aliases",
             self.source_of(&other.into()),
             self.source_of(&holder.into()),

@@ -17,7 +17,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 const NONE: &str = "\
 no certificates in the mesh: import one with shoal import certificate, or have them ordered: a
-site with certificate = \"auto\" gets one for each alias
+site with certificate = \"auto\" gets one for each domain
 Nodes may also have some in their own files ([[https.certificate]]), which are not listed here.
 ";
 
