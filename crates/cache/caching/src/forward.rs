@@ -9,6 +9,7 @@ use http::header::{EXPECT, HeaderName, HeaderValue, MAX_FORWARDS};
 use http::{HeaderMap, Method};
 use model::limits::CDN_LOOPS_MAX;
 use model::{DistributionName, RequestHeaders};
+use smallvec::SmallVec;
 
 use crate::field;
 
@@ -21,7 +22,7 @@ const DISTRIBUTION: &str = "distribution";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passage {
     /// `ID; distribution=NAME`.
-    member: Vec<u8>,
+    member: SmallVec<[u8; 128]>,
     id_bytes: usize,
     /// Where the name begins.
     name_at: usize,
@@ -31,7 +32,7 @@ impl Passage {
     /// A pass through the mesh called `mesh` for `distribution`.
     pub fn new(mesh: &str, distribution: &DistributionName) -> Passage {
         let name = distribution.as_str().as_bytes();
-        let mut member = Vec::with_capacity(mesh.len() + name.len() + 32);
+        let mut member = SmallVec::new();
         let plain = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
         match mesh.is_ascii() {
             true => member.extend(mesh.bytes().map(plain)),

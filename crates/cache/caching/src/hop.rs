@@ -11,6 +11,7 @@ use http::header::{
 };
 use model::RequestHeaders;
 use model::fields::NameSet;
+use smallvec::SmallVec;
 
 use crate::field;
 use crate::forward::CDN_LOOP;
@@ -80,19 +81,14 @@ pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
 /// The same for a request. Returns the names that `Connection` lists or that were removed.
 #[inline]
 pub fn strip_request_hop_by_hop(headers: &mut RequestHeaders) -> Vec<HeaderName> {
-    let names = if headers.may_have_any(&HOP_BY_HOP) { ending(headers) } else { Vec::new() };
+    let names = if headers.may_have_any(&HOP_BY_HOP) { ending(headers).into_vec() } else { Vec::new() };
     names.iter().for_each(|name| drop(headers.remove(name)));
     names
 }
 
 /// The names of the fields that end at this hop.
-fn ending(headers: &HeaderMap) -> Vec<HeaderName> {
-    let mut ending = Vec::new();
-    for name in headers.keys() {
-        if is_hop_by_hop(name) {
-            ending.push(name.clone());
-        }
-    }
+fn ending(headers: &HeaderMap) -> SmallVec<[HeaderName; 3]> {
+    let mut ending = SmallVec::from_iter(headers.keys().filter(|it| is_hop_by_hop(it)).cloned());
     if !ending.is_empty() {
         // The usual option is among them already, if there is such a field.
         let options = field::all_members(headers, &CONNECTION).filter(|it| *it != b"keep-alive");

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use smallvec::SmallVec;
+
 /// A cache key: 256 bits, so that no viewer can find two URLs with the same key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct CacheKey([u8; 32]);
@@ -12,7 +14,7 @@ impl CacheKey {
     /// have the same key.
     #[inline]
     pub fn of(parts: &[&[u8]]) -> CacheKey {
-        let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
+        let mut all = KeyBytes::new();
         for part in parts {
             all.extend_from_slice(&(part.len() as u64).to_le_bytes());
             all.extend_from_slice(part);
@@ -70,18 +72,11 @@ pub enum Place {
 /// of parts are never written the same way.
 ///
 /// It collects them before it hashes them: a hasher that takes parts is two kilobytes large.
-#[derive(Debug)]
-pub struct KeyHasher(Vec<u8>);
+#[derive(Debug, Default)]
+pub struct KeyHasher(KeyBytes);
 
 /// Nearly all keys are made from fewer bytes.
-const KEY_BYTES: usize = 256;
-
-impl Default for KeyHasher {
-    #[inline]
-    fn default() -> Self {
-        KeyHasher(Vec::with_capacity(KEY_BYTES))
-    }
-}
+type KeyBytes = SmallVec<[u8; 256]>;
 
 impl KeyHasher {
     /// Adds one part.

@@ -20,7 +20,7 @@ use flow::pool::{Delay, Member};
 use flow::ways::Ways;
 use flow::{Admission, Breaker, Budget, Change, Checks, Failures, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
-use model::{CacheKey, DistributionName, Moment, Origin};
+use model::{CacheKey, DistributionName, Moment, NodeName, Origin};
 use parking_lot::Mutex;
 use ports::CheckOutcome;
 
@@ -29,8 +29,8 @@ use crate::world::health::adaptive::AdaptiveLimits;
 use crate::world::health::limit::Limits;
 use crate::world::health::outages::Outcomes;
 
-/// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
-type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
+/// A distribution, and the server that its request goes to: name, port, whether it uses TLS, and `via`.
+type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool, Cow<'a, [NodeName]>);
 
 /// What this node has found out about origins, and how much it may ask of them.
 #[derive(Default)]
@@ -53,6 +53,7 @@ pub type Mark = u32;
 pub(crate) struct OriginHealth {
     /// Its name and port.
     pub(crate) server: String,
+    mark: Mark,
     pub(crate) adaptive: AdaptiveLimits,
     /// The ways of passes and writes to it.
     pub(crate) ways: Mutex<Ways>,
@@ -128,17 +129,20 @@ impl HealthTable {
         };
         let mut record = Record::default();
         let hint = |mark| self.hints.lock().get(&mark).copied();
-        if let Some(fault) = hint(mark_of(&address)) {
+        let mark = mark_of(&address, origin);
+        if let Some(fault) = hint(mark) {
             record.breaker.warn(Moment::START, fault);
         }
-        record.checks.hear(Moment::START, hint(!mark_of(&address)));
+        record.checks.hear(Moment::START, hint(!mark));
         let health = Arc::new(OriginHealth {
             server,
+            mark,
             record: Mutex::new(record),
             ..OriginHealth::default()
         });
-        let (site, name, port, tls) = address;
-        all.insert((site, name.into_owned().into(), port, tls), health.clone());
+        let (site, name, port, tls, via) = address;
+        let address = (site, name.into_owned().into(), port, tls, via.into_owned().into());
+        all.insert(address, health.clone());
         health
     }
 
@@ -178,7 +182,7 @@ impl HealthTable {
             let faults = [(record.checks.own_fault(now), Mark::MAX), (record.breaker.trip(), 0)];
             for (fault, flipped) in faults.into_iter().filter_map(|(it, bits)| Some((it?, bits))) {
                 let turn = *turns.entry(address.0.clone()).and_modify(|it| *it += 1).or_default();
-                failing.push((turn, mark_of(address) ^ flipped, fault));
+                failing.push((turn, health.mark ^ flipped, fault));
             }
         }
         failing.sort_by_key(|(turn, ..)| *turn);
@@ -195,8 +199,8 @@ impl HealthTable {
         if failing.keys().eq(before.keys()) {
             return;
         }
-        for (address, health) in &*self.by_address.lock() {
-            let mark = mark_of(address);
+        for health in self.by_address.lock().values() {
+            let mark = health.mark;
             let Record { breaker, checks, .. } = &mut *health.record.lock();
             checks.hear(now, failing.get(&!mark).copied());
             match (before.contains_key(&mark), failing.get(&mark)) {
@@ -226,14 +230,11 @@ fn find<'a>(
 
 fn address_of<'a>(site: &DistributionName, origin: &'a Origin, tls: bool) -> Address<'a> {
     let port = if tls { origin.https_port } else { origin.http_port };
-    let name = match origin.via.is_empty() {
-        true => Cow::Borrowed(origin.domain_name.as_str()),
-        false => Cow::Owned(origin.route()),
-    };
-    (site.clone(), name, port, tls)
+    (site.clone(), Cow::from(&origin.domain_name), port, tls, Cow::from(&origin.via))
 }
 
-fn mark_of((site, name, port, tls): &Address<'_>) -> Mark {
+fn mark_of((site, name, port, tls, via): &Address<'_>, origin: &Origin) -> Mark {
+    let name = if via.is_empty() { name.to_string() } else { origin.route() };
     let site = site.as_str().as_bytes();
     let key = CacheKey::of(&[site, name.as_bytes(), &port.to_le_bytes(), &[u8::from(*tls)]]);
     (key.ring_point() >> 32) as Mark

@@ -68,11 +68,7 @@ impl Origin {
     /// Its server with its `via`, since one address may be another machine on each node. It is also
     /// its id in `origin = [...]`.
     pub fn route(&self) -> String {
-        // Each request to a loopback origin needs it, so it is not grown by steps.
-        let via_bytes: usize = self.via.iter().map(|node| node.as_str().len() + 1).sum();
-        let server = self.server();
-        let route = String::with_capacity(server.len() + via_bytes) + &server;
-        self.via.iter().fold(route, |route, node| route + "@" + node.as_str())
+        self.via.iter().fold(self.server(), |route, node| route + "@" + node.as_str())
     }
 
     /// Its own host name. Without an address, that is `localhost`.

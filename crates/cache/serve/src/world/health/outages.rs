@@ -104,7 +104,7 @@ impl HealthTable {
     pub fn review(&self, now: Moment, state: &State, journal: &dyn Journal) {
         let all = self.by_address.lock().clone();
         for (address, health) in &all {
-            let (site, .., tls) = address;
+            let (site, _, _, tls, _) = address;
             let origins = state.distribution(site).into_iter().flat_map(|it| &it.origins);
             let named = origins.filter(|it| address_of(site, it, *tls) == *address);
             let changes = health.record.lock().review(now, named.map(|it| &*it.id));
