@@ -5,7 +5,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use model::Object;
-use ports::BodyError;
+use ports::{Body, BodyError};
 
 use crate::buffer::blocks::Blocks;
 use crate::buffer::passing::{Cursor, Passing};
@@ -19,6 +19,8 @@ pub(super) enum Content {
     Passing(Passing),
     /// It is complete, and held by the store unless it is small.
     Lent(Loan),
+    /// It is private, and the request that started the fill takes it straight from its source.
+    Unread(Body),
 }
 
 impl Content {
@@ -28,7 +30,7 @@ impl Content {
             Content::Collected(blocks) => blocks.adopt(chunk),
             Content::Passing(passing) => passing.add(chunk, readers),
             // The stored body is complete, so this chunk exceeds the announced length.
-            Content::Lent(_) => {}
+            Content::Lent(_) | Content::Unread(_) => {}
         }
     }
 
@@ -48,7 +50,7 @@ impl Content {
     /// Whether it can still be read from the first byte.
     pub(super) fn has_its_beginning(&self) -> bool {
         match self {
-            Content::Collected(_) | Content::Lent(_) => true,
+            Content::Collected(_) | Content::Lent(_) | Content::Unread(_) => true,
             Content::Passing(passing) => passing.has_its_beginning(),
         }
     }
@@ -69,7 +71,7 @@ impl Content {
     pub(super) fn passing_bytes(&self) -> u64 {
         match self {
             Content::Passing(passing) => passing.bytes,
-            Content::Collected(_) | Content::Lent(_) => 0,
+            Content::Collected(_) | Content::Lent(_) | Content::Unread(_) => 0,
         }
     }
 
@@ -109,6 +111,7 @@ impl Content {
                 piece
             }
             Content::Passing(passing) => passing.read(cursor),
+            Content::Unread(_) => return Err(BodyError::Broken("it is another request's".into())),
         };
         cursor.bytes += piece.as_ref().map_or(0, |piece| piece.len() as u64);
         Ok(piece)
@@ -121,6 +124,7 @@ impl fmt::Debug for Content {
             Content::Collected(_) => "Collected",
             Content::Passing(_) => "Passing",
             Content::Lent(_) => "Lent",
+            Content::Unread(_) => "Unread",
         })
     }
 }

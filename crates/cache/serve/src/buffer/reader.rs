@@ -3,6 +3,7 @@
 //! Every reader has its own position in the body, and starts at the first byte. The writer no
 //! longer waits for a reader that was dropped.
 
+use std::mem;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -18,6 +19,9 @@ use ports::{Body, BodyError, BodyStream, Chunk};
 use crate::buffer::content::Content;
 use crate::buffer::{Absent, FillBuffer, FillHead, Inner, Sharing, Slot, Stage};
 use crate::lend::Loan;
+
+/// The id of the request that has started the fill.
+const LEADER: u64 = 0;
 
 #[derive(Debug)]
 pub(crate) struct Reader {
@@ -72,18 +76,19 @@ impl Reader {
 
     /// The body, which has so many `bytes` if that is known. A small one has mostly arrived with
     /// its head, and is then sent like a cached one.
-    pub(crate) fn into_body(self, bytes: Option<u64>) -> Body {
-        let whole = match &self.fill.lock().content {
-            Content::Lent(Loan::Own(chunks)) => Some(chunks.clone()),
-            Content::Lent(Loan::Stored(..)) | Content::Collected(_) | Content::Passing(_) => None,
+    pub(crate) fn into_body(mut self, bytes: Option<u64>) -> Body {
+        let own = match (&mut self.fill.lock().content, bytes) {
+            (Content::Lent(Loan::Own(chunks)), Some(bytes)) => {
+                Some(Body::Whole { chunks: chunks.clone(), bytes })
+            }
+            (Content::Unread(body), _) if self.id == LEADER => Some(mem::replace(body, Body::Empty)),
+            _ => None,
         };
-        let Some((chunks, bytes)) = whole.zip(bytes) else {
-            return Body::Stream { stream: Box::pin(self), bytes };
-        };
-        if let Some(reading) = &self.reading {
-            chunks.iter().for_each(|chunk| reading.add(chunk));
+        let Some(body) = own else { return Body::Stream { stream: Box::pin(self), bytes } };
+        match self.reading.take() {
+            Some(reading) => body.inspect(move |piece| reading.add(piece)),
+            None => body,
         }
-        Body::Whole { chunks, bytes }
     }
 
     /// Waits for the head; `None` if the fill has moved an entry into the cache instead.

@@ -10,7 +10,7 @@ use model::limits::FILL_WINDOW_BYTES;
 use model::transit::{Reservation, SMALL_BYTES};
 use model::{Moment, RequestHeaders};
 use parking_lot::Mutex;
-use ports::BodyError;
+use ports::{Body, BodyError};
 use wire::exchange::Failure;
 
 use crate::buffer::blocks::Blocks;
@@ -174,8 +174,17 @@ impl Writer {
     /// request can join: a viewer who has the last byte may send the next request at once, and that
     /// one must look into the cache.
     pub(crate) fn complete_with(&self, fill_head: Arc<FillHead>, loan: Loan) {
+        self.end_with(fill_head, Content::Lent(loan));
+    }
+
+    /// Ends the fill with a response that only the request which started it may read.
+    pub(crate) fn hand_over(&self, fill_head: FillHead, body: Body) {
+        self.end_with(Arc::new(fill_head), Content::Unread(body));
+    }
+
+    fn end_with(&self, fill_head: Arc<FillHead>, content: Content) {
         let mut inner = self.fill.lock();
-        inner.content = Content::Lent(loan);
+        inner.content = content;
         inner.stage = Stage::Complete(fill_head);
         inner.wake_readers();
     }

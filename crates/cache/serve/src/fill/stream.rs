@@ -16,7 +16,6 @@ use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Ent
 use super::{Abort, FillTask, Step, Target, resume};
 use crate::buffer::{FillHead, Sharing};
 use crate::cache_request::{CacheRequest, Occasion};
-use crate::lend::Loan;
 use crate::lineage::Lineage;
 
 /// A body that is arriving.
@@ -43,32 +42,38 @@ pub(super) enum EntryParts {
 }
 
 impl FillTask<'_> {
-    /// A body that is here already needs no reservation, and no reader waits for its pieces.
+    /// A private body leaves the fill at once, and goes on as on the pass path. A body that is here
+    /// already needs no reservation, and no reader waits for its pieces.
     pub(super) fn take_body(
         &mut self,
         fill_head: FillHead,
         body: Body,
         parts: Option<EntryParts>,
     ) -> Step {
-        let (chunks, bytes) = match &body {
-            Body::Whole { chunks, bytes } if self.expected_bytes(&fill_head) == Some(*bytes) => {
-                (chunks, *bytes)
-            }
-            _ => return self.open(fill_head, body.into_stream(), parts),
-        };
-        if let Some(parts) = parts {
-            // A piece would keep its whole buffer in memory. A small one is copied anyway.
-            let pieces = chunks.iter().flat_map(|it| it.chunks(CHUNK_BYTES_MAX));
-            let copies = || pieces.map(Bytes::copy_from_slice).collect();
-            let blocks = if Object::packs(bytes) { chunks.to_vec() } else { copies() };
-            if let Some(entry) = self.entry(parts, &fill_head, &fill_head.head, blocks) {
-                return Step::Store(entry, Arc::new(fill_head), None);
-            }
-        } else if fill_head.is_private() && bytes <= CHUNK_BYTES_MAX as u64 {
-            self.writer.complete_with(Arc::new(fill_head), Loan::Own(chunks.clone()));
+        let has_stated_length = self.expected_bytes(&fill_head) == body.bytes();
+        // Equal requests that have joined get a 5xx too.
+        if has_stated_length && fill_head.is_private() && !fill_head.head.status.is_server_error() {
+            let body = match self.resources.share.take() {
+                Some(share) => share.during(body),
+                None => body,
+            };
+            self.writer.hand_over(fill_head, body);
             return Step::Done;
         }
-        self.open(fill_head, body.into_stream(), None)
+        let (chunks, bytes, parts) = match (&body, parts) {
+            (Body::Whole { chunks, bytes }, Some(parts)) if has_stated_length => {
+                (chunks, *bytes, parts)
+            }
+            (_, parts) => return self.open(fill_head, body.into_stream(), parts),
+        };
+        // A piece would keep its whole buffer in memory. A small one is copied anyway.
+        let pieces = chunks.iter().flat_map(|it| it.chunks(CHUNK_BYTES_MAX));
+        let copies = || pieces.map(Bytes::copy_from_slice).collect();
+        let blocks = if Object::packs(bytes) { chunks.to_vec() } else { copies() };
+        match self.entry(parts, &fill_head, &fill_head.head, blocks) {
+            Some(entry) => Step::Store(entry, Arc::new(fill_head), None),
+            None => self.open(fill_head, body.into_stream(), None),
+        }
     }
 
     /// Publishes the head, and reserves the memory for a body that is to be stored.
