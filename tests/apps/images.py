@@ -351,9 +351,11 @@ def estimates():
         )
 
     photo = photograph((3840, 3072))
-    for options in [{"subsampling": 2}, {"subsampling": 0}, {"progressive": True}]:
-        publish("/photo.jpeg", photo, **options)
-        file = FILES["/photo.jpeg"]
+    jpegs = [{"subsampling": 2}, {"subsampling": 0}, {"progressive": True}]
+    originals = [("/photo.jpeg", photo, it) for it in jpegs]
+    for path, image, options in [*originals, ("/a.png", Image.new("RGB", photo.size, "teal"), {})]:
+        publish(path, image, **options)
+        file = FILES[path]
         for width in [320, 750, 1920]:
             transform = f"{width},0,contain,75,webp"
             for memory in set(worker(file, transform, "inspect", str(1 << 28)).stdout.split()[2:]):

@@ -9,6 +9,8 @@ use crate::pixels::count;
 
 /// The program's own data, and the tables of decoders and colour profiles.
 const BASE_BYTES: u64 = 16 * 1024 * 1024;
+/// The allocator rounds each of three large blocks up to 2 MiB, and may map 2 MiB more to align one.
+const ROUNDING_BYTES: u64 = 8 * 1024 * 1024;
 /// Bytes for each pixel of a result, with the encoder's own.
 const LOSSY_BYTES: u64 = 14;
 const LOSSLESS_BYTES: u64 = 40;
@@ -40,7 +42,7 @@ impl Estimate {
         let per_pixel = |is_lossless| if is_lossless { LOSSLESS_BYTES } else { LOSSY_BYTES };
         let bytes = |is_generous: bool, is_lossless: bool| {
             let decoding = decoding_bytes(header, header.divisor(is_generous).into());
-            BASE_BYTES + file_bytes + decoding.max(target * per_pixel(is_lossless))
+            BASE_BYTES + ROUNDING_BYTES + file_bytes + decoding.max(target * per_pixel(is_lossless))
         };
         // The bounds count only by the geometry that they give.
         let settings = Transform { width: 0, height: 0, ..transform.without_flags() };
