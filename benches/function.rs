@@ -113,8 +113,13 @@ async fn answer(engine: &Engine, function: &Arc<Function>, age: u32) {
         request_id: "1".into(),
     };
     let event = event(&occasion, "203.0.113.7".into());
-    let (request, said) = (request.to_text(), response.to_text());
-    let call = FunctionCall { request, response: said, ..call(function, event) };
+    let [request, tables @ ..] = request.to_texts();
+    let call = FunctionCall {
+        request,
+        tables: Some(tables),
+        response: response.to_text(),
+        ..call(function, event)
+    };
     let result = engine.call(call).await.expect("a result");
     let Ok((Returned::Response(now), _)) = returned(&result) else { panic!("{result}") };
     let changed = response.changed(&now, &headers).expect("it is valid");
@@ -128,6 +133,7 @@ fn call(function: &Arc<Function>, event: String) -> FunctionCall {
         values: None,
         event,
         request: String::new(),
+        tables: None,
         response: String::new(),
         query,
         date,

@@ -221,11 +221,13 @@ impl FunctionInput {
             event_type,
             request_id: self.request_id.clone().unwrap_or_else(new_id),
         };
+        let [request, headers, cookies] = self.request.to_texts();
         let call = FunctionCall {
             function: function.clone(),
             values: state.values_for(&function).cloned(),
             event: function::event(&occasion, self.viewer.clone()),
-            request: self.request.to_text(),
+            request,
+            tables: Some([headers, cookies]),
             response: response.map(FunctionResponse::to_text).unwrap_or_default(),
             query: self.resolved.requested_url.path.query().map(str::to_owned),
             date: edge.world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default(),

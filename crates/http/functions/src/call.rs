@@ -21,7 +21,7 @@ pub struct Done {
 pub(crate) enum Needs {
     /// Nothing.
     Nothing,
-    /// The request, in a function for responses.
+    /// All of the request, with its headers and cookies.
     Request,
     /// The call: its time, its viewer, chance, or a store. Or it has failed.
     Call,

@@ -244,36 +244,57 @@
     loaded.set(name, module);
   };
 
+  // The request of this call, and whether each of its tables is still unread.
+  let lazy;
+  // Leaves the unread tables out of the JSON of `request`, and says which those are.
+  const hideUnread = (request) => {
+    if (request !== lazy?.request) return undefined;
+    const hide = (name) =>
+      lazy[name]() && Reflect.defineProperty(request, name, { enumerable: false });
+    return { headers: hide('headers'), cookies: hide('cookies') };
+  };
   const written = (output) => {
-    const isObject = output !== null && typeof output === 'object';
-    if (isObject && 'statusCode' in output) return stringify({ response: output });
-    return stringify(isObject ? { request: output, origin } : { output });
+    if (output === null || typeof output !== 'object') return stringify({ output });
+    if ('statusCode' in output) return stringify({ response: output });
+    return stringify({ unread: hideUnread(output), request: output, origin });
   };
   // The needs are the first character of the result.
   const said = (output) => {
     const text = written(output);
     return needs + text;
   };
-  // A part of the event that is only read if the function looks at it.
+  // A part of the event that is only read if the function looks at it. The result tells whether
+  // it has neither been read nor replaced.
   const later = (event, name, read) => {
     let known = later;
+    const get = () => known === later ? (known = read()) : known;
     defineProperty(event, name, {
       configurable: true,
       enumerable: true,
-      get() { return known === later ? (known = read()) : known; },
+      get,
       set(changed) { known = changed; },
     });
+    return () => known === later && getOwnPropertyDescriptor(event, name)?.get === get;
+  };
+  const withTables = (request, tables) => {
+    if (!tables) return request;
+    const [headers, cookies] = ['headers', 'cookies'].map((name, at) => later(request, name, () => {
+      needs |= REQUEST;
+      return parse(tables[at]);
+    }));
+    lazy = { request, headers, cookies };
+    return request;
   };
   // Runs the top level of the code.
   const start = (code, date) => {
     time = date;
     needs = 0;
-    origin = byteStrings = undefined;
+    origin = byteStrings = lazy = undefined;
     const handler = code(importFrom);
     if (typeof handler === 'function') return handler;
     throw new TypeError('there is no handler: define `function handler(event)` at the top level');
   };
-  function call(code, event, request, response, date, rawQuery) {
+  function call(code, event, request, tables, response, date, rawQuery) {
     const handler = start(code, date);
     const withQuery = (one) =>
       one && defineProperty(one, 'rawQueryString', { value: () => rawQuery });
@@ -290,11 +311,11 @@
         });
       }
       if (response === '') {
-        given.request = withQuery(parse(request));
+        given.request = withQuery(withTables(parse(request), tables));
       } else {
         later(given, 'request', () => {
           needs |= REQUEST;
-          return withQuery(parse(request));
+          return withQuery(withTables(parse(request), tables));
         });
         given.response = parse(response);
       }

@@ -1,7 +1,7 @@
 //! Remembers results that can only be the same again: the function has looked at nothing but what
 //! the event is about, and perhaps the request.
 //!
-//! So a function that adds a field to the responses of a popular URL runs once for each of them,
+//! So a function that rewrites a popular URL, or adds a field to its responses, runs once for that,
 //! and not for each viewer.
 
 use std::collections::HashMap;
@@ -90,8 +90,8 @@ impl Halves {
     }
 }
 
-/// The key of a result: the function, and what the event is about. That is the request in a
-/// function for requests.
+/// The key of a result: the function, and what the event is about. That is the method and the URL in
+/// a function for requests.
 fn key(call: &FunctionCall, with_request: bool) -> CacheKey {
     let function = &call.function;
     let version = format!("{} {}", function.name, function.version);
@@ -102,5 +102,8 @@ fn key(call: &FunctionCall, with_request: bool) -> CacheKey {
         true => [call.request.as_bytes(), query.as_bytes()],
         false => [&[][..]; 2],
     };
-    CacheKey::of(&[version.as_bytes(), call.response.as_bytes(), request[0], request[1]])
+    let tables = call.tables.as_ref().filter(|_| with_request);
+    let [headers, cookies] = tables.map_or([&[][..]; 2], |it| it.each_ref().map(String::as_bytes));
+    let response = call.response.as_bytes();
+    CacheKey::of(&[version.as_bytes(), response, request[0], request[1], headers, cookies])
 }

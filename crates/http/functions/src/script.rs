@@ -129,7 +129,9 @@ impl Script {
             let date = call.date.as_millis() as f64;
             let [event, request, response] =
                 [&call.event, &call.request, &call.response].map(String::as_str);
-            let given = (code, event, request, response, date, call.query.as_deref());
+            let tables =
+                call.tables.as_ref().map(|it| Vec::from_iter(it.iter().map(String::as_str)));
+            let given = (code, event, request, tables, response, date, call.query.as_deref());
             function.call::<_, MaybePromise<'_>>(given)?.finish::<String>()
         });
         self.host.values.take();

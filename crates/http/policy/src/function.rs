@@ -80,6 +80,8 @@ struct Output {
     response: Option<FunctionResponse>,
     #[serde(default)]
     origin: Option<ChosenOrigin>,
+    #[serde(default)]
+    unread: request::Unread,
 }
 
 /// The event for a function, as JSON, without request and response. Functions seldom look at the
@@ -95,7 +97,10 @@ pub fn returned(result: &str) -> Result<(Returned, Option<ChosenOrigin>), Flaw> 
         serde_json::from_str(result).map_err(|error| Flaw::Shape(error.to_string()))?;
     let returned = match output {
         Output { response: Some(response), .. } => Returned::Response(response),
-        Output { request: Some(request), .. } => Returned::Request(request),
+        Output { request: Some(mut request), unread, .. } => {
+            request.unread = unread;
+            Returned::Request(request)
+        }
         Output { .. } => return Err(Flaw::Shape("something else".into())),
     };
     Ok((returned, output.origin))

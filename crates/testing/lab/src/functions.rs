@@ -14,6 +14,9 @@ pub(crate) struct RequiredHeader;
 impl Functions for RequiredHeader {
     fn call(&self, call: FunctionCall) -> BoxFuture<'static, Result<String, FunctionFault>> {
         let mut request: Value = serde_json::from_str(&call.request).unwrap();
+        for (name, table) in ["headers", "cookies"].into_iter().zip(call.tables.unwrap()) {
+            request[name] = serde_json::from_str(&table).unwrap();
+        }
         let uri = request["uri"].as_str().unwrap();
         let headers = &request["headers"];
         let lower = uri.to_lowercase();

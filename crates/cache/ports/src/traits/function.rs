@@ -16,8 +16,10 @@ pub struct FunctionCall {
     pub values: Option<Arc<Values>>,
     /// The event, as JSON.
     pub event: String,
-    /// Its request, as JSON; empty if `event` is whole.
+    /// Its request without headers and cookies, as JSON; empty if `event` is whole.
     pub request: String,
+    /// Those two, as JSON. They are only read if the function looks at them.
+    pub tables: Option<[String; 2]>,
     /// Its response, as JSON; empty if `event` is whole, or if there is none yet.
     pub response: String,
     /// The query of the request as it was sent; none without a `?`.

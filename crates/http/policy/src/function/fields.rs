@@ -16,19 +16,14 @@ pub(super) fn show(headers: &HeaderMap, cookies: &HeaderName, table: &mut Table)
 }
 
 /// The header fields after a function, which got them as `before` and returned them as `now`.
-/// `cookies` is the field of cookies that it left alone.
 pub(super) fn changed(
     headers: &HeaderMap,
     (before, now): (&Table, &Table),
     read_only: &[&str],
-    cookies: Option<&HeaderName>,
 ) -> Result<HeaderMap, Flaw> {
-    let mut next = HeaderMap::new();
-    for (name, value) in headers {
-        let is_kept = is_hidden(name.as_str()) || read_only.contains(&name.as_str());
-        if is_kept || cookies == Some(name) {
-            next.append(name, value.clone());
-        }
+    let mut next = headers.clone();
+    for (name, _) in before.differences(now).filter(|(name, _)| !read_only.contains(name)) {
+        next.remove(name);
     }
     write(now, before, headers, read_only, &mut next)?;
     Ok(next)
@@ -39,7 +34,8 @@ pub(super) fn text(value: &HeaderValue) -> One {
     One { value: String::from_utf8_lossy(value.as_bytes()).into_owned(), attributes: None }
 }
 
-/// Adds the fields `now` to `next`. Those that are as `before` keep their bytes.
+/// Adds the fields that are not as `before` to `next`. One that only has its name in other letter case
+/// keeps its bytes.
 fn write(
     now: &Table,
     before: &Table,
@@ -47,7 +43,7 @@ fn write(
     read_only: &[&str],
     next: &mut HeaderMap,
 ) -> Result<(), Flaw> {
-    for (given, entry) in now.iter() {
+    for (given, entry) in now.differences(before) {
         let lower = given.to_ascii_lowercase();
         let old = before.get(&lower);
         if read_only.contains(&lower.as_str()) {

@@ -26,6 +26,15 @@ pub struct FunctionRequest {
     headers: Table,
     #[serde(default)]
     cookies: Table,
+    #[serde(skip)]
+    pub(super) unread: Unread,
+}
+
+/// The parts of a returned request that its function has not looked at. They stay as they were.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(super) struct Unread {
+    headers: bool,
+    cookies: bool,
 }
 
 /// What a function has made of a request.
@@ -57,9 +66,18 @@ impl FunctionRequest {
         request
     }
 
-    /// The request as JSON.
-    pub fn to_text(&self) -> String {
-        serde_json::to_string(self).expect("texts in tables are JSON")
+    /// As JSON: the request without its headers and cookies, and each of these.
+    pub fn to_texts(&self) -> [String; 3] {
+        #[derive(Serialize)]
+        struct Line<'a> {
+            method: &'a str,
+            uri: &'a str,
+            querystring: &'a QueryString,
+        }
+        let FunctionRequest { method, uri, querystring, headers, cookies, .. } = self;
+        let line = serde_json::to_string(&Line { method, uri, querystring });
+        [line, serde_json::to_string(headers), serde_json::to_string(cookies)]
+            .map(|text| text.expect("texts in tables are JSON"))
     }
 
     /// What a function has made of this request, which was for `path` and had these `headers`.
@@ -92,10 +110,12 @@ impl FunctionRequest {
     }
 
     fn headers(&self, now: &FunctionRequest, headers: &HeaderMap) -> Result<HeaderMap, Flaw> {
-        let cookies = (now.cookies == self.cookies).then_some(&COOKIE);
-        let fields = (&self.headers, &now.headers);
-        let mut next = fields::changed(headers, fields, &READ_ONLY, cookies)?;
-        if now.cookies != self.cookies {
+        let mut next = match now.unread.headers {
+            true => headers.clone(),
+            false => fields::changed(headers, (&self.headers, &now.headers), &READ_ONLY)?,
+        };
+        if !now.unread.cookies && now.cookies != self.cookies {
+            next.remove(COOKIE);
             let pairs = now.cookies.values(&self.cookies);
             let pairs: Vec<_> = pairs.map(|(name, one)| format!("{name}={}", one.value)).collect();
             if !pairs.is_empty() {

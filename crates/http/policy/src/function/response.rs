@@ -87,10 +87,9 @@ impl FunctionResponse {
         let status = status.filter(|status| *status >= StatusCode::OK);
         let invalid = || Flaw::Invalid(format!("the status {}", now.status_code));
         let status = status.ok_or_else(invalid)?;
-        let cookies = (now.cookies == self.cookies).then_some(&SET_COOKIE);
-        let fields = (&self.headers, &now.headers);
-        let mut next = fields::changed(headers, fields, &READ_ONLY, cookies)?;
+        let mut next = fields::changed(headers, (&self.headers, &now.headers), &READ_ONLY)?;
         if now.cookies != self.cookies {
+            next.remove(SET_COOKIE);
             for (name, One { value, attributes }) in now.cookies.values(&self.cookies) {
                 let attributes = attributes.map_or(String::new(), |some| format!("; {some}"));
                 let cookie =

@@ -78,6 +78,11 @@ impl Table {
         self.entries.iter().map(|(name, entry)| (name.as_str(), entry))
     }
 
+    /// Its entries that `other` lacks, or has with other values.
+    pub(super) fn differences(&self, other: &Table) -> impl Iterator<Item = (&str, &Entry)> {
+        self.iter().filter(|(name, entry)| other.get(name) != Some(entry))
+    }
+
     /// Every name with each of its values. `before` is what the function was given.
     pub(super) fn values<'a>(
         &'a self,

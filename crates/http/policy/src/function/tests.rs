@@ -28,6 +28,18 @@ fn after(changes: &[(&str, Value)]) -> Result<AskedNow, Flaw> {
 }
 
 #[test]
+fn unread_tables_stay_and_missing_ones_are_emptied() {
+    for (has_headers, has_cookies) in [(true, true), (true, false), (false, true), (false, false)] {
+        let unread = json!({ "headers": has_headers, "cookies": has_cookies });
+        let result = json!({ "unread": unread, "request": { "uri": "/b" } }).to_string();
+        let (Returned::Request(now), _) = returned(&result).unwrap() else { panic!("{result}") };
+        let now = request().changed(&now, &Path::parse(TARGET).unwrap(), &headers()).unwrap();
+        assert_eq!(now.headers.contains_key("accept"), has_headers, "{result}");
+        assert_eq!(now.headers.contains_key("cookie"), has_cookies, "{result}");
+    }
+}
+
+#[test]
 fn an_event_is_cloudfronts() {
     let occasion = Occasion {
         distribution_domain_name: "a.example".into(),
@@ -37,7 +49,7 @@ fn an_event_is_cloudfronts() {
     };
     let event = event(&occasion, "192.0.2.1".into());
     let mut found: Value = serde_json::from_str(&event).unwrap();
-    found["request"] = serde_json::from_str(&request().to_text()).unwrap();
+    found["request"] = serde_json::to_value(request()).unwrap();
     let several = |one: &str, other: &str| {
         let all = [one, other].map(|one| json!({ "value": one }));
         json!({ "value": one, "multiValue": all })

@@ -23,7 +23,8 @@ pub fn run(trial: FunctionTrial, values: Option<Arc<Values>>) -> FunctionTried {
     let (query, event) = (raw_query(&event), event.to_string());
     let [request, response] = <[String; 2]>::default();
     let date = Machine.since_1970();
-    let call = FunctionCall { function, values, event, request, response, query, date };
+    let call =
+        FunctionCall { function, values, event, request, tables: None, response, query, date };
     let (done, memory_bytes) = functions::run_once(&call);
     let (output, error) = match done.result {
         Err(failure) => (None, Some(failure.to_string())),
