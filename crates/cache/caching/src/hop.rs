@@ -81,7 +81,8 @@ pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
 /// The same for a request. Returns the names that `Connection` lists or that were removed.
 #[inline]
 pub fn strip_request_hop_by_hop(headers: &mut RequestHeaders) -> Vec<HeaderName> {
-    let names = if headers.may_have_any(&HOP_BY_HOP) { ending(headers).into_vec() } else { Vec::new() };
+    let names =
+        if headers.may_have_any(&HOP_BY_HOP) { ending(headers).into_vec() } else { Vec::new() };
     names.iter().for_each(|name| drop(headers.remove(name)));
     names
 }

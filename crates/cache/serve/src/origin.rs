@@ -26,9 +26,11 @@ use caching::{Missing, Validators};
 use control::lease::wait_for;
 use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::fields::stored;
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::redirect::RedirectTarget;
+use model::tag::CREDENTIALED;
 use model::{Fields, LogPosition, Moment, Origin, Tier};
 use policy::Behalf;
 use ports::account::Source;
@@ -96,6 +98,9 @@ pub(crate) async fn ask(
     };
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
+    let is_impersonal = head.headers.remove(&stored::IMPERSONAL).is_some()
+        && request.has_credentials()
+        && !request.obstacles().identity;
     if let Some(list) = &request.headers.metadata.source_tags {
         caching::add_tag_list(&mut head.headers, list);
     }
@@ -112,6 +117,10 @@ pub(crate) async fn ask(
     let mut storability = request.storability(head.status, &head.headers);
     if request.server().is_of_site && versioned::tag(request, head, &storability, &mut selecting) {
         storability = request.storability(head.status, &head.headers);
+    }
+    if is_impersonal {
+        caching::remove_tag(&mut head.headers, CREDENTIALED);
+        answered.privacy = Privacy::Shared;
     }
     let is_private = match head.status {
         StatusCode::NOT_MODIFIED => false,

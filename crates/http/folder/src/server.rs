@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use caching::unfinished::{self, FORBIDDING};
-use http::header::{ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION};
+use http::header::{
+    ALLOW, CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION,
+};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
@@ -16,7 +18,7 @@ use hyper_util::rt::TokioIo;
 use model::Path;
 use model::fields::folder::{AUTHENTICATED, DEFAULT_CACHE_CONTROL, REFUSED, TARGET};
 use model::fields::remove_where;
-use model::fields::stored::OWN_CACHE_CONTROL;
+use model::fields::stored::{IMPERSONAL, OWN_CACHE_CONTROL};
 use model::transit::{self, SMALL_BYTES};
 use offload::Pool;
 use tokio::io::{DuplexStream, duplex};
@@ -228,6 +230,11 @@ fn answer(
             add_validators(&content, &own, headers)?;
             headers.extend(own_cache_control(&own).map(|it| (OWN_CACHE_CONTROL.clone(), it)));
             headers.extend(own);
+            if !lookup.is_authenticated {
+                headers.insert(&IMPERSONAL, HeaderValue::from_static("1"));
+                // So whatever does not know it removes it.
+                headers.append(CONNECTION, HeaderValue::from_static(IMPERSONAL.as_str()));
+            }
             if !content.is_complete || release.may_lack_headers(now) {
                 unfinished::mark(headers);
             }

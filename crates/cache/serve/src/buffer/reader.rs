@@ -81,7 +81,9 @@ impl Reader {
             (Content::Lent(Loan::Own(chunks)), Some(bytes)) => {
                 Some(Body::Whole { chunks: chunks.clone(), bytes })
             }
-            (Content::Unread(body), _) if self.id == LEADER => Some(mem::replace(body, Body::Empty)),
+            (Content::Unread(body), _) if self.id == LEADER => {
+                Some(mem::replace(body, Body::Empty))
+            }
             _ => None,
         };
         let Some(body) = own else { return Body::Stream { stream: Box::pin(self), bytes } };

@@ -38,10 +38,12 @@ const CONFIRMATION_SLACK: Duration = Duration::from_secs(1);
 impl FillTask<'_> {
     pub(super) async fn decide_sharing(&mut self, answer: &mut UpstreamResponse) {
         let request = self.request;
+        // A folder says itself that credentials make no difference.
+        let needs_proof = answer.privacy != Privacy::Shared;
         if answer.head.status == StatusCode::NOT_MODIFIED {
             let copy = self.stale().and_then(|entry| entry.copy());
             let is_unconfirmed = copy.is_some_and(|it| it.object.tags.is_unconfirmed());
-            if request.has_credentials() || is_unconfirmed {
+            if needs_proof && request.has_credentials() || is_unconfirmed {
                 let is_shared = Box::pin(self.confirm_copy(answer)).await.is_some();
                 // Not even this viewer may get a copy that was perhaps made for another.
                 self.revalidation.take_if(|_| is_unconfirmed && !is_shared);
@@ -53,7 +55,10 @@ impl FillTask<'_> {
             *answer.storability.get_or_insert_with(|| request.storability(*status, headers));
         if storability.is_guessed {
             self.restrict(&mut answer.head, &storability);
-        } else if storability.is_public && is_confirmable(request, &answer.head, &storability) {
+        } else if needs_proof
+            && storability.is_public
+            && is_confirmable(request, &answer.head, &storability)
+        {
             Box::pin(self.confirm_file(answer)).await;
         }
     }

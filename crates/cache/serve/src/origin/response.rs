@@ -24,6 +24,7 @@ pub struct Changes<'a> {
     resolved: &'a Resolved,
     is_read: bool,
     is_websocket: bool,
+    is_for_fill: bool,
     behalf: Behalf,
     /// The viewer's host, and whether the origin is reached with TLS, if `Location` is rewritten.
     hop: Option<(Authority, bool)>,
@@ -37,6 +38,7 @@ impl<'a> Changes<'a> {
             resolved,
             is_read: outgoing.method == Method::GET || outgoing.method == Method::HEAD,
             is_websocket: outgoing.websocket.is_some(),
+            is_for_fill: outgoing.demand.is_some(),
             behalf: outgoing.behalf,
             hop: origin.rewrite_location.then(|| (requested(), outgoing.uses_tls(origin))),
         }
@@ -46,8 +48,9 @@ impl<'a> Changes<'a> {
     pub fn apply(&self, world: &World, status: StatusCode, headers: &mut HeaderMap) {
         let Changes { origin, resolved, .. } = *self;
         let behavior = resolved.behavior();
-        let mut of_folder = None;
+        let (mut of_folder, mut impersonal) = (None, None);
         if !origin.has_address() {
+            impersonal = headers.remove(&stored::IMPERSONAL).filter(|_| self.is_for_fill);
             let site = &resolved.distribution;
             let path = &resolved.stored_url.path;
             let is_file = FolderLifetimes::is_stated_in(headers);
@@ -85,6 +88,7 @@ impl<'a> Changes<'a> {
             policy::esi::mark(behavior, status, headers);
         }
         caching::strip_hop_by_hop(headers);
+        headers.extend(impersonal.map(|it| (stored::IMPERSONAL.clone(), it)));
         policy::withhold_cookies(behavior, headers);
         if self.is_read && !self.is_websocket {
             caching::ensure_date(headers, world.host.corrected_wall());

@@ -331,3 +331,33 @@ fn restricted_error_page_is_for_authenticated_viewers() {
     let (lab, _) = site(keys, &["/app.html", "/_headers:/*\n Basic-Auth: bob:old"]);
     assert_eq!(lab.ask("e1", Ask::get("/route").with(ANN)).answer(), (200, "/app.html".into()));
 }
+
+#[test]
+fn folder_is_asked_once_for_a_viewer_with_credentials() {
+    for credential in ["cookie:session=1", "authorization:Bearer a"] {
+        let (lab, _) = site(json!({}), &["/a.png", "/a.html"]);
+        for path in ["/a.png", "/a.html"] {
+            let count = || lab.origin.seen().iter().filter(|it| it.target == path).count();
+            let first = lab.ask("e1", Ask::get(path).with(credential));
+            assert_eq!((first.status(), count()), (200, 1), "{path} {credential}");
+            assert_eq!(first.header("shoal-impersonal"), "");
+            assert_eq!((lab.get("e1", path).body(), count()), (path.into(), 1));
+            lab.wait(30);
+            let expired = lab.ask("e1", Ask::get(path).with(credential));
+            assert_eq!((expired.body(), count()), (path.into(), 2), "{path} {credential}");
+        }
+    }
+}
+
+#[test]
+fn only_a_folder_may_say_that_credentials_make_no_difference() {
+    let lab = Lab::three_tiers();
+    let headers = "cache-control:public, max-age=60|content-type:image/png|shoal-impersonal:1";
+    lab.origin.otherwise(move |seen| match seen.headers.contains_key("cookie") {
+        true => Reply::status(200, headers, "secret"),
+        false => Reply::status(401, "", ""),
+    });
+    let own = lab.ask("e1", Ask::get("/a.png").with("cookie:session=1"));
+    assert_eq!((own.body(), own.header("shoal-impersonal")), ("secret".into(), "".into()));
+    assert_eq!(lab.get("e1", "/a.png").status(), 401);
+}

@@ -13,6 +13,10 @@ pub const CONTEXT: HeaderName = HeaderName::from_static("shoal-context");
 /// sends it if its `_headers` give lifetimes, which are for browsers and further caches.
 pub static OWN_CACHE_CONTROL: HeaderName = HeaderName::from_static("shoal-lifetime");
 
+/// A folder sends it with a file that is the same whatever credentials a request has. It ends at the
+/// node that has asked the folder.
+pub static IMPERSONAL: HeaderName = HeaderName::from_static("shoal-impersonal");
+
 static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
 static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-from");
 static TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
@@ -56,6 +60,7 @@ pub fn is_internal(name: &HeaderName) -> bool {
             &TARGET_URL,
             &ANONYMOUS,
             &OWN_CACHE_CONTROL,
+            &IMPERSONAL,
         ]
         .contains(&name)
 }
