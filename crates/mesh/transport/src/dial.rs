@@ -206,7 +206,7 @@ impl Dialler {
     /// call would pass through the hole that the peer's own packets have opened in its NAT.
     pub(crate) async fn call_back(&self, address: SocketAddr) -> Option<PeerIdentity> {
         let socket = socket::bind((self.endpoint.local_addr().ok()?.ip(), 0).into()).ok()?;
-        let runtime = Arc::new(Batching::Always);
+        let runtime = Arc::new(Batching::UnlessBulk);
         let endpoint = Endpoint::new(EndpointConfig::default(), None, socket, runtime).ok()?;
         let (connection, met) = self.dial_from(&endpoint, address, Lane::Control).await.ok()?;
         connection.close(code::GOODBYE, b"called back");

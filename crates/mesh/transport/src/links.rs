@@ -98,7 +98,7 @@ impl Links {
         let Local { credentials, instance, protocols, listen, wall, window_bytes } = local;
         let cannot_listen = |source| TransportError::Listen { address: listen, source };
         let (accepting, dialling) = (tls::accepting(&credentials)?, tls::dialling(&credentials)?);
-        let runtime = Arc::new(Batching::Always);
+        let runtime = Arc::new(Batching::UnlessBulk);
         let mut config = EndpointConfig::default();
         config.max_udp_payload_size(tls::DATAGRAM_BYTES_MAX).expect("a size that QUIC has");
         let endpoint = socket::bind(listen)

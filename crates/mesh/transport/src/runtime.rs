@@ -38,7 +38,7 @@ pub fn take_peer_bytes() -> u64 {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Batching {
     /// All but those that last sent much: between nodes, one connection carries the bodies of many viewers.
-    Always,
+    UnlessBulk,
     /// Those that last sent little. The others fill their datagrams anyway, or only receive.
     SmallWrites,
 }
@@ -48,7 +48,7 @@ impl Runtime for Batching {
         let batching = *self;
         // quinn ends its tasks when their connection or endpoint is dropped.
         tokio::spawn(async move {
-            let mut gives_way = batching == Batching::Always;
+            let mut gives_way = batching == Batching::UnlessBulk;
             loop {
                 let mut state = poll!(task.as_mut());
                 // quinn yields after twenty datagrams.
@@ -57,7 +57,7 @@ impl Runtime for Batching {
                 }
                 if let bytes @ 1.. = coalescing::take_sent_bytes() {
                     gives_way = bytes < BULK_BYTES_MIN;
-                    if batching == Batching::Always {
+                    if batching == Batching::UnlessBulk {
                         PEER_BYTES.fetch_add(bytes as u64, Ordering::Relaxed);
                     }
                 }
