@@ -77,8 +77,11 @@ fn share(stream: &mut BodyStream) -> Unread {
 impl Spare {
     /// Puts the request back into `outgoing`, if it has failed with `error` before any of it was sent.
     pub(super) fn restore(self, outgoing: &mut Outgoing, error: &OriginError) -> bool {
-        let unsent = was_not_sent(error).then(|| self.unread()).flatten();
-        unsent.map(|it| *outgoing = it).is_some()
+        let Some(unsent) = was_not_sent(error).then(|| self.unread()).flatten() else {
+            return false;
+        };
+        *outgoing = unsent;
+        true
     }
 
     fn unread(self) -> Option<Outgoing> {
