@@ -114,16 +114,22 @@ pub(crate) async fn ask(
         (head.status, head.headers) = (StatusCode::OK, whole);
         answered.begins_at = missing.from();
     }
+    if is_impersonal {
+        answered.privacy = Privacy::Shared;
+    }
+    // It is judged together with its copy.
+    if head.status == StatusCode::NOT_MODIFIED {
+        behalf::add_implicit_vary(world, request, selecting, &mut head.headers);
+        return Ok(answered);
+    }
     let mut storability = request.storability(head.status, &head.headers);
     if request.server().is_of_site && versioned::tag(request, head, &storability, &mut selecting) {
         storability = request.storability(head.status, &head.headers);
     }
     if is_impersonal {
         caching::remove_tag(&mut head.headers, CREDENTIALED);
-        answered.privacy = Privacy::Shared;
     }
     let is_private = match head.status {
-        StatusCode::NOT_MODIFIED => false,
         StatusCode::PARTIAL_CONTENT if request.slice.is_none() => true,
         _ => storability.anonymous.is_err(),
     };

@@ -114,20 +114,19 @@ impl Lookup<'_> {
     fn find(&mut self, url: &Path) -> io::Result<Found> {
         let path = url.without_query();
         let bare = path.trim_end_matches('/');
-        let index = Path::parse(&format!("{bare}/index.html")).ok();
-        let page = Path::parse(&format!("{bare}.html")).ok().filter(|_| !bare.is_empty());
-        let own = if bare == path { Some(url.with_query(None)) } else { index.clone() };
+        let index = || Path::parse(&format!("{bare}/index.html")).ok();
+        let own = if bare == path { Some(url.with_query(None)) } else { index() };
         let Some(own) = own else { return Ok(Found::Nothing) };
         let is_directory = match self.open(&own)? {
             Entry::File(file, stamp) => return Ok(Found::File(file, stamp, own)),
             entry => matches!(entry, Entry::Directory) && bare == path,
         };
-        if let Some(index) = index.filter(|_| is_directory)
+        if let Some(index) = index().filter(|_| is_directory)
             && let Entry::File(..) = self.open(&index)?
         {
             return Ok(Found::OtherSlash(index));
         }
-        if let Some(page) = page
+        if let Some(page) = Path::parse(&format!("{bare}.html")).ok().filter(|_| !bare.is_empty())
             && let Entry::File(..) = self.open(&page)?
         {
             return Ok(if bare == path { Found::Page(page) } else { Found::OtherSlash(page) });

@@ -36,6 +36,8 @@ pub(crate) struct Root {
     public: Mutex<HashSet<u64>>,
     hasher: RandomState,
     has_moved: AtomicBool,
+    /// That of the directory itself, and so of all that is reached without a link.
+    refusal: Option<Refusal>,
 }
 
 /// What is at a path.
@@ -64,6 +66,7 @@ impl Root {
             files: files.clone(),
             id: FileId::of(&directory.metadata()?),
             directory,
+            refusal: files.refusal(&path, &path),
             path,
             public: Mutex::default(),
             hasher: RandomState::new(),
@@ -189,6 +192,8 @@ impl Root {
             Some(Refusal::DotName)
         } else if real.file_name().is_some_and(is_settings) && !stat.is_dir() {
             Some(Refusal::Settings)
+        } else if real.as_os_str() == self.path.join(within).as_os_str() {
+            self.refusal
         } else {
             self.files.refusal(&self.path, real)
         };

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use caching::confirm::is_impersonal;
-use caching::{Terms, Unstorable};
+use caching::{Storability, Terms, Unstorable};
 use model::fields::{remove_where, stored};
 use model::limits::COOKIE_COMPARISON_MEMORY;
 use model::object::Head;
@@ -28,6 +28,7 @@ pub(super) struct Freshened {
     entry: Arc<Entry>,
     head: Head,
     tags: Tags,
+    storability: Storability,
     terms: Result<Terms, Unstorable>,
     born_at: Moment,
 }
@@ -105,17 +106,17 @@ impl FillTask<'_> {
         }
         // Rule R3: the union of both, since the content is old and the tags are new.
         let tags = self.tags(&head, storability.states_lifetime).union(&object.tags.confirmed());
-        Some(Box::new(Freshened { entry: entry.clone(), head, tags, terms, born_at }))
+        Some(Box::new(Freshened { entry: entry.clone(), head, tags, storability, terms, born_at }))
     }
 
     pub(super) fn freshen(&mut self, answer: UpstreamResponse, freshened: Freshened) -> Step {
-        let Freshened { mut entry, head, tags, terms, born_at } = freshened;
+        let Freshened { mut entry, head, tags, storability, terms, born_at } = freshened;
         let old = &entry.copy().expect("only copies are freshened").object;
         let revalidated = answer.head.status == http::StatusCode::NOT_MODIFIED;
         let answer = UpstreamResponse {
             head,
             body_bytes: Some(old.body_bytes),
-            storability: None,
+            storability: Some(storability),
             ..answer
         };
         if let Some(key) = self.mark(&answer, terms) {

@@ -8,6 +8,7 @@
 
 use caching::Validators;
 use caching::confirm::names_version;
+use http::HeaderMap;
 use model::LogPosition;
 use ports::CachedResponse;
 use ports::entry::proof::Proof;
@@ -21,6 +22,8 @@ use crate::world::World;
 /// A request to revalidate a copy.
 pub(crate) struct Revalidation<'a> {
     copy: &'a CachedResponse,
+    /// Its fields, unpacked.
+    headers: HeaderMap,
     pub(crate) validators: Validators,
     strength: Strength,
 }
@@ -57,7 +60,8 @@ pub(crate) fn begin<'a>(
     if !versioned::may_revalidate(request, &copy.object) {
         return None;
     }
-    let headers = &copy.object.head.headers.unpack();
+    let unpacked = copy.object.head.headers.unpack();
+    let headers = &unpacked;
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
         // The copy may have been fetched with another query.
         Gate::Serve(_) if !request.server().has_stable_url => {
@@ -70,7 +74,12 @@ pub(crate) fn begin<'a>(
         Gate::Softened(..) | Gate::Unproven => (Validators::strong(headers), Strength::Strong),
         Gate::Old => return None,
     };
-    (!validators.is_none()).then_some(Revalidation { copy, validators, strength })
+    (!validators.is_none()).then_some(Revalidation {
+        copy,
+        headers: unpacked,
+        validators,
+        strength,
+    })
 }
 
 /// What `answer`, a 304 to `revalidation`, means. It asks the gate again, since a purge may have
@@ -81,8 +90,8 @@ pub(crate) fn confirmed<'a>(
     revalidation: Revalidation<'a>,
     answer: &UpstreamResponse,
 ) -> Confirmed<'a> {
-    let Revalidation { copy, strength, .. } = revalidation;
-    let (ours, theirs) = (&copy.object.head.headers.unpack(), &answer.head.headers);
+    let Revalidation { copy, headers, strength, .. } = revalidation;
+    let (ours, theirs) = (&headers, &answer.head.headers);
     let judge = Judge::new(world, request);
     let gate = judge.copy(copy);
     match (gate, strength) {
