@@ -87,7 +87,7 @@ impl Files {
         let other = other.map_or(holder, |one| &one.name);
         anyhow::anyhow!(
             "{}: {other} has the domain \"{host}\", and so has {holder} in {}: give each site \
-             its own aliases",
+             its own domains",
             self.source_of(&other.into()),
             self.source_of(&holder.into()),
         )
