@@ -248,7 +248,7 @@
   let lazy;
   // Leaves the unread tables out of the JSON of `request`, and says which those are.
   const hideUnread = (request) => {
-    if (request !== lazy?.request) return undefined;
+    if (request !== lazy?.request || 'toJSON' in request) return undefined;
     const hide = (name) =>
       lazy[name]() && Reflect.defineProperty(request, name, { enumerable: false });
     return { headers: hide('headers'), cookies: hide('cookies') };

@@ -326,6 +326,7 @@ fn only_the_tables_that_a_function_has_not_touched_are_left_out() {
         ("delete r.cookies; return r", [true, false], &none, &none),
         ("return Object.freeze(r)", [false, false], &h, &c),
         ("return { ...r }", [false, false], &h, &c),
+        ("r.toJSON = () => ({ cookies: {} }); return r", [false, false], &none, &empty),
         ("return { uri: r.uri }", [false, false], &none, &none),
     ] {
         let result = run_once(&with_tables(body, "1")).0.result.unwrap();
