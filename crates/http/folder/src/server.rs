@@ -231,8 +231,6 @@ fn answer(
             headers.extend(own_cache_control(&own).map(|it| (OWN_CACHE_CONTROL.clone(), it)));
             headers.extend(own);
             if !lookup.is_authenticated {
-                headers.insert(&IMPERSONAL, HeaderValue::from_static("1"));
-                // So whatever does not know it removes it.
                 headers.append(CONNECTION, HeaderValue::from_static(IMPERSONAL.as_str()));
             }
             if !content.is_complete || release.may_lack_headers(now) {

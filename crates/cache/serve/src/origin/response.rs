@@ -5,7 +5,7 @@
 //! needs I/O, so a prediction runs the first two steps and leaves out the third.
 
 use caching::unfinished;
-use http::header::CACHE_CONTROL;
+use http::header::{CACHE_CONTROL, CONNECTION};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use model::fields::folder::DEFAULT_CACHE_CONTROL;
 use model::fields::{REQUEST_ID, stored};
@@ -48,9 +48,12 @@ impl<'a> Changes<'a> {
     pub fn apply(&self, world: &World, status: StatusCode, headers: &mut HeaderMap) {
         let Changes { origin, resolved, .. } = *self;
         let behavior = resolved.behavior();
-        let (mut of_folder, mut impersonal) = (None, None);
+        let (mut of_folder, mut is_impersonal) = (None, false);
         if !origin.has_address() {
-            impersonal = headers.remove(&stored::IMPERSONAL).filter(|_| self.is_for_fill);
+            // In a group, credentials may be why another origin has left the request to this one.
+            is_impersonal = self.is_for_fill
+                && resolved.distribution.group_of(behavior).is_none()
+                && headers.get_all(CONNECTION).iter().any(|it| it == stored::IMPERSONAL.as_str());
             let site = &resolved.distribution;
             let path = &resolved.stored_url.path;
             let is_file = FolderLifetimes::is_stated_in(headers);
@@ -88,7 +91,9 @@ impl<'a> Changes<'a> {
             policy::esi::mark(behavior, status, headers);
         }
         caching::strip_hop_by_hop(headers);
-        headers.extend(impersonal.map(|it| (stored::IMPERSONAL.clone(), it)));
+        if is_impersonal {
+            headers.insert(&stored::IMPERSONAL, HeaderValue::from_static("1"));
+        }
         policy::withhold_cookies(behavior, headers);
         if self.is_read && !self.is_websocket {
             caching::ensure_date(headers, world.host.corrected_wall());

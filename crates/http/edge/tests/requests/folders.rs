@@ -40,7 +40,7 @@ fn site(keys: Value, files: &[&str]) -> (Lab, Arc<Folder>) {
 /// A response in HTTP/1.1, without the headers that depend on the clock or the connection.
 pub(super) fn reply(response: &str) -> Reply {
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
-    let names = ["date:", "last-modified:", "content-length:", "connection:"];
+    let names = ["date:", "last-modified:", "content-length:", "connection: close"];
     let headers = head.lines().skip(1).filter(|line| !names.iter().any(|it| line.starts_with(it)));
     Reply::status(head[9..12].parse().unwrap(), &Vec::from_iter(headers).join("|"), body)
 }
@@ -351,13 +351,45 @@ fn folder_is_asked_once_for_a_viewer_with_credentials() {
 
 #[test]
 fn only_a_folder_may_say_that_credentials_make_no_difference() {
+    // A proxy behind a socket passes headers on, but no options of `Connection`.
+    for (origin, mark) in [
+        ("app.example", "shoal-impersonal:1"),
+        ("app.example", "connection:shoal-impersonal"),
+        ("local://shop", "shoal-impersonal:1"),
+    ] {
+        let lab = Lab::three_tiers();
+        lab.configure(|shop| shop.origins[0].domain_name = origin.into());
+        let headers = format!("cache-control:public, max-age=60|content-type:image/png|{mark}");
+        lab.origin.otherwise(move |seen| match seen.headers.contains_key("cookie") {
+            true => Reply::status(200, &headers, "secret"),
+            false => Reply::status(401, "", ""),
+        });
+        let own = lab.ask("e1", Ask::get("/a.png").with("cookie:session=1"));
+        assert_eq!((own.body(), own.header("shoal-impersonal")), ("secret".into(), "".into()));
+        assert_eq!(lab.get("e1", "/a.png").status(), 401, "{origin} {mark}");
+    }
+}
+
+#[test]
+fn file_of_a_backup_folder_is_not_shared_if_credentials_have_caused_the_failover() {
     let lab = Lab::three_tiers();
-    let headers = "cache-control:public, max-age=60|content-type:image/png|shoal-impersonal:1";
+    lab.configure(|shop| {
+        let mut site = serde_json::to_value(&*shop).unwrap();
+        site["origins"] = json!([
+            { "id": "app", "domain_name": "app.example" },
+            { "id": "files", "domain_name": "local://shop", "origin_path": "/files" },
+        ]);
+        site["origin_groups"] =
+            json!([{ "id": "both", "members": ["app", "files"], "failover_status_codes": [404] }]);
+        site["default_cache_behavior"]["target_origin_id"] = "both".into();
+        *shop = serde_json::from_value(site).unwrap();
+    });
+    let headers = "cache-control:public, max-age=60|connection:shoal-impersonal";
     lab.origin.otherwise(move |seen| match seen.headers.contains_key("cookie") {
-        true => Reply::status(200, headers, "secret"),
+        _ if seen.target.starts_with("/files") => Reply::status(200, headers, "secret"),
+        true => Reply::status(404, "", ""),
         false => Reply::status(401, "", ""),
     });
-    let own = lab.ask("e1", Ask::get("/a.png").with("cookie:session=1"));
-    assert_eq!((own.body(), own.header("shoal-impersonal")), ("secret".into(), "".into()));
-    assert_eq!(lab.get("e1", "/a.png").status(), 401);
+    assert_eq!(lab.ask("e1", Ask::get("/a.pdf").with("cookie:session=1")).body(), "secret");
+    assert_eq!(lab.get("e1", "/a.pdf").status(), 401);
 }
