@@ -38,6 +38,7 @@ const PURE: &[&str] = &[
     "sfv",
     "sha2",
     "siphasher",
+    "smallvec",
     "strsim",
     "thiserror",
     "time",
