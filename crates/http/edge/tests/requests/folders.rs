@@ -40,6 +40,8 @@ fn site(keys: Value, files: &[&str]) -> (Lab, Arc<Folder>) {
 /// A response in HTTP/1.1, without the headers that depend on the clock or the connection.
 pub(super) fn reply(response: &str) -> Reply {
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
+    // A node keeps its connections to a folder open.
+    let head = head.replace(", close", "");
     let names = ["date:", "last-modified:", "content-length:", "connection: close"];
     let headers = head.lines().skip(1).filter(|line| !names.iter().any(|it| line.starts_with(it)));
     Reply::status(head[9..12].parse().unwrap(), &Vec::from_iter(headers).join("|"), body)
