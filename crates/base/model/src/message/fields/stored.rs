@@ -13,8 +13,8 @@ pub const CONTEXT: HeaderName = HeaderName::from_static("shoal-context");
 /// sends it if its `_headers` give lifetimes, which are for browsers and further caches.
 pub static OWN_CACHE_CONTROL: HeaderName = HeaderName::from_static("shoal-lifetime");
 
-/// Marks a file that is the same whatever credentials a request has. A folder says so with this name as
-/// an option of `Connection`, which no proxy passes on. It ends at the node that has asked the folder.
+/// Marks a file that is the same whatever credentials a request has. A folder names it as an option
+/// of `Connection`, which no proxy passes on. It ends at the node that has asked the folder.
 pub static IMPERSONAL: HeaderName = HeaderName::from_static("shoal-impersonal");
 
 static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
