@@ -353,9 +353,14 @@ def estimates():
     photo = photograph((3840, 3072))
     jpegs = [{"subsampling": 2}, {"subsampling": 0}, {"progressive": True}]
     originals = [("/photo.jpeg", photo, it) for it in jpegs]
+    files = []
     for path, image, options in [*originals, ("/a.png", Image.new("RGB", photo.size, "teal"), {})]:
         publish(path, image, **options)
-        file = FILES[path]
+        files.append(FILES[path])
+    # Shoal's own JPEGs are baseline, with a scan for each component.
+    files.append(worker(files[0], "2560,0,contain,75,jpeg", "convert", str(1 << 28)).stdout)
+    assert files[-1].count(b"\xff\xda") == 3
+    for file in files:
         for width in [320, 750, 1920]:
             transform = f"{width},0,contain,75,webp"
             for memory in set(worker(file, transform, "inspect", str(1 << 28)).stdout.split()[2:]):

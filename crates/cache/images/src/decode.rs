@@ -101,7 +101,13 @@ fn jpeg_header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure
     let decoder = jpeg_decoder(file)?;
     let size = jpeg_size(decoder.dimensions())?;
     let info = decoder.info().ok_or(ImageFailure::Damaged)?;
-    // A progressive file is held as coefficients of two bytes until its last scan.
+    // A file with several scans is held as coefficients until the last one. For a baseline file
+    // with a scan for each component, the decoder reserves twice their size.
+    let coefficient_bytes = match info.sof.is_progressive() {
+        true => 2,
+        false if metadata::has_several_scans(file) => 4,
+        false => 0,
+    };
     let chroma = count(size) * u64::from(info.components.saturating_sub(1));
     let coefficients = count(size) + chroma / info.sample_ratio.sample().max(1) as u64;
     Ok(Header {
@@ -109,7 +115,7 @@ fn jpeg_header(file: &[u8], transform: Transform) -> Result<Header, ImageFailure
         geometry: Geometry::new(size, decoder.exif().map(Vec::as_slice), transform),
         profile: decoder.icc_profile().as_deref().and_then(profile),
         has_alpha: false,
-        decoder_bytes: if info.sof.is_progressive() { 2 * coefficients } else { 0 },
+        decoder_bytes: coefficient_bytes * coefficients,
         // A plane of two bytes for each component.
         scaling_bytes: 2 * u64::from(info.components),
     })

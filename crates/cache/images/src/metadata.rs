@@ -137,6 +137,10 @@ pub(crate) fn has_end(jpeg: &[u8]) -> bool {
     parts(jpeg, Format::Jpeg).any(|part| part.name == [END_OF_IMAGE])
 }
 
+pub(crate) fn has_several_scans(jpeg: &[u8]) -> bool {
+    parts(jpeg, Format::Jpeg).filter(Part::has_pixels).nth(1).is_some()
+}
+
 /// A segment or chunk with Exif data that states nothing but `orientation`.
 fn orientation_part(format: Format, orientation: u32) -> Option<Vec<u8>> {
     let exif = [EXIF_BEFORE_ORIENTATION, &[orientation as u8], &[0; 6]].concat();
