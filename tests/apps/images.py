@@ -340,6 +340,19 @@ def check_unusual_files(node):
     assert opened(get(node, "/phone.jpeg?w=640", **WEBP)).width == 640
 
 
+def with_three_scans(image):
+    """A baseline JPEG with a scan for each component, as Shoal's own are, of three grey ones."""
+    scans = b""
+    for number, plane in enumerate(image.convert("YCbCr").split(), 1):
+        publish("/plane.jpeg", plane if number == 1 else plane.reduce(2))
+        head, _, scan = FILES["/plane.jpeg"].partition(b"\xff\xda")
+        scans += b"\xff\xda" + scan[:3] + bytes([number]) + scan[4:-2]
+    frame = struct.pack(">HHBHHB", 0xFFC0, 17, 8, image.height, image.width, 3)
+    components = bytes([1, 0x22, 0, 2, 0x11, 0, 3, 0x11, 0])
+    at = head.index(b"\xff\xc0")
+    return head[:at] + frame + components + head[at + 13 :] + scans + b"\xff\xd9"
+
+
 def estimates():
     """Each worker gets exactly the memory that it has asked for."""
 
@@ -357,10 +370,7 @@ def estimates():
     for path, image, options in [*originals, ("/a.png", Image.new("RGB", photo.size, "teal"), {})]:
         publish(path, image, **options)
         files.append(FILES[path])
-    # Shoal's own JPEGs are baseline, with a scan for each component.
-    files.append(worker(files[0], "2560,0,contain,75,jpeg", "convert", str(1 << 28)).stdout)
-    assert files[-1].count(b"\xff\xda") == 3
-    for file in files:
+    for file in [*files, with_three_scans(photo)]:
         for width in [320, 750, 1920]:
             transform = f"{width},0,contain,75,webp"
             for memory in set(worker(file, transform, "inspect", str(1 << 28)).stdout.split()[2:]):
