@@ -316,8 +316,10 @@ fn with_tables(body: &str, value: &str) -> FunctionCall {
 
 #[test]
 fn only_the_tables_that_a_function_has_not_touched_are_left_out() {
-    let (h, c) = (json!({ "h": { "value": "1" } }), json!({ "c": { "value": "1" } }));
-    let (none, empty) = (Value::Null, json!({}));
+    let h = json!({ "h": { "value": "1" } });
+    let c = json!({ "c": { "value": "1" } });
+    let none = Value::Null;
+    let empty = json!({});
     for (body, unread, headers, cookies) in [
         ("return r", [true, true], &none, &none),
         ("r.headers.h; return r", [false, true], &h, &none),

@@ -91,7 +91,8 @@ pub(crate) fn confirmed<'a>(
     answer: &UpstreamResponse,
 ) -> Confirmed<'a> {
     let Revalidation { copy, headers, strength, .. } = revalidation;
-    let (ours, theirs) = (&headers, &answer.head.headers);
+    let ours = &headers;
+    let theirs = &answer.head.headers;
     let judge = Judge::new(world, request);
     let gate = judge.copy(copy);
     match (gate, strength) {

@@ -48,12 +48,13 @@ impl<'a> Changes<'a> {
     pub fn apply(&self, world: &World, status: StatusCode, headers: &mut HeaderMap) {
         let Changes { origin, resolved, .. } = *self;
         let behavior = resolved.behavior();
-        let (mut of_folder, mut is_impersonal) = (None, false);
+        // In a group, credentials may be why another origin has left the request to this one.
+        let is_impersonal = self.is_for_fill
+            && !origin.has_address()
+            && resolved.distribution.group_of(behavior).is_none()
+            && headers.get_all(CONNECTION).iter().any(|it| it == stored::IMPERSONAL.as_str());
+        let mut of_folder = None;
         if !origin.has_address() {
-            // In a group, credentials may be why another origin has left the request to this one.
-            is_impersonal = self.is_for_fill
-                && resolved.distribution.group_of(behavior).is_none()
-                && headers.get_all(CONNECTION).iter().any(|it| it == stored::IMPERSONAL.as_str());
             let site = &resolved.distribution;
             let path = &resolved.stored_url.path;
             let is_file = FolderLifetimes::is_stated_in(headers);
