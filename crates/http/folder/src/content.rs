@@ -12,6 +12,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use parking_lot::{Mutex, MutexGuard};
 
+use crate::access::Access;
 use crate::stamp::Stamp;
 
 /// Bytes of one read.
@@ -38,14 +39,20 @@ pub(crate) struct Content {
 }
 
 impl Content {
-    /// That of a `file` which had `stamp` when it was opened. Blocks, at the first time for as long
+    /// That of a `file` which had `stamp` when it was opened. At the first time, it blocks for as long
     /// as it takes to read the file.
-    pub(crate) fn of(file: File, stamp: Stamp, now: SystemTime) -> io::Result<Content> {
+    pub(crate) fn of(
+        file: File,
+        stamp: Stamp,
+        now: SystemTime,
+        access: Access,
+    ) -> io::Result<Content> {
         let known = lock_hashes().get(&stamp).and_then(|it| it.get().copied());
         let mut is_complete = stamp.is_complete_at(now);
         let hash = match known {
             Some(hash) => hash,
             None => {
+                access.permit_blocking()?;
                 let hash = hash(&file, stamp, is_complete);
                 is_complete &= Stamp::of(&file.metadata()?) == stamp;
                 hash
@@ -64,8 +71,11 @@ impl Content {
 
     /// A strong one, which also changes with `variant`.
     pub(crate) fn etag(&self, variant: &str) -> String {
-        let version = self.hash.map_or_else(|| format!("{:?}", self.stamp), |it| it.to_string());
-        format!("\"{}\"", &blake3::hash((version + variant).as_bytes()).to_hex()[..32])
+        let version = match self.hash {
+            Some(hash) => [&hash.to_hex(), variant].concat(),
+            None => format!("{:?}{variant}", self.stamp),
+        };
+        ["\"", &blake3::hash(version.as_bytes()).to_hex()[..32], "\""].concat()
     }
 
     /// Some of the bytes from `start` to `end`. Blocks, and fails if the file has been overwritten.

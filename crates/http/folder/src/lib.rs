@@ -2,12 +2,14 @@
 //!
 //! Either is reached by a connection. That of a folder leads to a file server in this process.
 
+mod access;
 mod content;
 mod files;
 pub mod fuzzing;
 mod lookup;
 mod private;
 mod release;
+mod request;
 mod root;
 mod send;
 mod server;
@@ -23,12 +25,14 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, SystemTime};
 use std::{fmt, io, thread};
 
+use http::HeaderMap;
 use tokio::io::DuplexStream;
 use tokio::net::UnixStream;
 use tokio_util::either::Either;
 
 use files::Files;
 pub use private::{CACHE_MARKER, DATA_MARKER, LOGS_MARKER};
+pub use request::FileRequest;
 pub use server::Clock;
 use server::Server;
 
@@ -135,6 +139,11 @@ impl LocalOrigin {
             return Ok(Either::Left(self.server.clone().connect(is_allowed)));
         }
         UnixStream::connect(self.path()).await.map(Either::Right)
+    }
+
+    /// The headers of the 304 that a connection would give for `request`, if that is known at once.
+    pub fn revalidate(&self, request: FileRequest<'_>) -> Option<HeaderMap> {
+        Some(self.server.revalidate(request)?.into_parts().0.headers)
     }
 
     /// Ends [`LocalOrigin::watch`] for a folder that is no longer served, and closes its connections,

@@ -7,6 +7,7 @@ use std::time::SystemTime;
 use http::StatusCode;
 use model::{Path, percent};
 
+use crate::access::Access;
 use crate::files::{REDIRECTS_FILE, Refusal};
 use crate::release::Release;
 use crate::root::Entry;
@@ -34,6 +35,7 @@ pub(crate) struct Lookup<'a> {
     pub(crate) release: &'a Release,
     pub(crate) settings: &'a Settings,
     pub(crate) now: SystemTime,
+    pub(crate) access: Access,
     /// The request's `Host`.
     pub(crate) host: &'a str,
     pub(crate) is_authenticated: bool,
@@ -65,7 +67,7 @@ impl Found {
 }
 
 impl Lookup<'_> {
-    /// `url` is [`normalized`], and `sent` is how the request has it. Blocks.
+    /// `url` is [`normalized`], and `sent` is how the request has it.
     pub(crate) fn run(&mut self, url: &Path, sent: &str) -> io::Result<Outcome> {
         if !self.is_authenticated && self.settings.is_restricted(url) {
             self.refusal = Some(Refusal::Unauthenticated);
@@ -166,7 +168,7 @@ impl Lookup<'_> {
         let ends = Vec::from_iter(path.match_indices('/').take(DEPTH_MAX).map(|(at, _)| at));
         for page in ends.into_iter().rev().map(|end| format!("{}/404.html", &path[..end])) {
             if let Ok(page) = Path::parse(&page)
-                && let Entry::File(..) = self.release.root.entry(&page, self.now)?
+                && let Entry::File(..) = self.release.root.entry(&page, self.now, self.access)?
             {
                 return Ok(Outcome::Target(StatusCode::NOT_FOUND, page));
             }
@@ -176,7 +178,7 @@ impl Lookup<'_> {
 
     /// Notes the first refusal.
     fn open(&mut self, path: &Path) -> io::Result<Entry> {
-        let entry = match self.release.root.entry(path, self.now)? {
+        let entry = match self.release.root.entry(path, self.now, self.access)? {
             Entry::File(_, stamp) if self.release.is_settings(&stamp) => {
                 Entry::Refused(Refusal::Settings)
             }
@@ -194,7 +196,7 @@ impl Lookup<'_> {
 pub(crate) fn normalized(target: &str) -> Option<Path> {
     let (path, query) = target.split_once('?').map_or((target, None), |(a, b)| (a, Some(b)));
     let decoded = percent::decode(path.as_bytes());
-    let mut normal = String::new();
+    let mut normal = String::with_capacity(path.len());
     for name in decoded.split(|byte| *byte == b'/').filter(|it| !matches!(*it, b"" | b".")) {
         if name == b".." {
             return None;

@@ -13,6 +13,7 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 
+use crate::access::{Access, cached_id};
 use crate::files::{Files, SETTINGS_FILES};
 use crate::root::Root;
 use crate::settings::{Settings, file};
@@ -67,13 +68,31 @@ impl Releases {
         Releases { files: Arc::new(files), current: Mutex::default() }
     }
 
-    /// The release that was current when that was last confirmed. Blocks, as all methods do.
-    pub(crate) fn last(&self, now: SystemTime) -> io::Result<Arc<Release>> {
+    /// The release that was current when that was last confirmed.
+    pub(crate) fn last(&self, now: SystemTime, access: Access) -> io::Result<Arc<Release>> {
+        if access == Access::Cached {
+            // The lock is held while a release is read.
+            let last = self.current.try_lock().and_then(|it| it.clone());
+            return last.filter(|it| !it.is_refused).ok_or(ErrorKind::WouldBlock.into());
+        }
         let last = self.current.lock().clone();
         last.map_or_else(|| self.current(now), Ok)
     }
 
-    /// The release that the folder is now.
+    /// Whether the folder still is `release`.
+    pub(crate) fn confirms(
+        &self,
+        release: &Arc<Release>,
+        now: SystemTime,
+        access: Access,
+    ) -> io::Result<bool> {
+        Ok(match access {
+            Access::Blocking => Arc::ptr_eq(&self.current(now)?, release),
+            Access::Cached => release.is(Version::cached(&self.files, &release.root)?),
+        })
+    }
+
+    /// The release that the folder is now. Blocks.
     pub(crate) fn current(&self, now: SystemTime) -> io::Result<Arc<Release>> {
         let version = Version::of(&self.files)?;
         let mut current = self.current.lock();
@@ -89,7 +108,7 @@ impl Releases {
         Ok(current.insert(release).clone())
     }
 
-    /// Notices a release that no request has seen, and ends the restrictions of earlier ones.
+    /// Notices a release that no request has seen, and ends the restrictions of earlier ones. Blocks.
     pub(crate) fn check(&self, now: SystemTime) -> io::Result<()> {
         let release = self.current(now)?;
         let Some(settings) = release.settings.as_ref().filter(|_| !release.is_refused) else {
@@ -100,7 +119,7 @@ impl Releases {
             is_complete[file] = release.is_complete(file, now)?;
         }
         // A search of the folder takes time.
-        if is_complete.contains(&true) && Arc::ptr_eq(&self.current(now)?, &release) {
+        if is_complete.contains(&true) && self.confirms(&release, now, Access::Blocking)? {
             let settings = Some(settings.without_earlier(is_complete));
             let ended = Release { settings, ..Release::clone(&release) };
             if let Some(current) =
@@ -240,6 +259,12 @@ impl Version {
             *stamp = stat.filter(|it| !it.is_dir()).as_ref().map(Stamp::of);
         }
         Ok(Version { root: FileId::of(&root), settings })
+    }
+
+    /// The same while the folder's path leads to `root`. Fails instead of blocking.
+    fn cached(files: &Files, root: &Root) -> io::Result<Version> {
+        let [redirects, headers] = SETTINGS_FILES.map(|name| root.cached_stamp(name));
+        Ok(Version { root: cached_id(&files.root)?, settings: [redirects?, headers?] })
     }
 
     fn headers(&self) -> Option<Stamp> {

@@ -14,10 +14,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
 use parking_lot::Mutex;
-use rustix::fs::{Mode, OFlags, ResolveFlags};
+use rustix::fs::{Mode, OFlags};
 use rustix::io::Errno;
+use tokio_util::either::Either;
 use walkdir::{DirEntry, WalkDir};
 
+use crate::access::{self, Access};
 use crate::files::{Files, Refusal, SETTINGS_FILES};
 use crate::private::node_data;
 use crate::stamp::{FileId, Stamp, is_missing, metadata};
@@ -28,6 +30,7 @@ const PUBLIC_MAX: usize = 100_000;
 pub(crate) struct Root {
     files: Arc<Files>,
     directory: File,
+    is_local: bool,
     pub(crate) id: FileId,
     /// Where it was opened, without links.
     pub(crate) path: PathBuf,
@@ -51,13 +54,23 @@ pub(crate) enum Entry {
 /// For whom a file is opened.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Reader {
-    Viewer,
+    Viewer(Access),
     /// Nobody gets the settings, so their links may lead anywhere, as those of Nix and Bazel do.
     Settings,
 }
 
+impl Reader {
+    fn access(self) -> Access {
+        match self {
+            Reader::Viewer(access) => access,
+            Reader::Settings => Access::Blocking,
+        }
+    }
+}
+
 impl Root {
-    /// The directory to which the folder's path leads now. Blocks, as all other methods do.
+    /// The directory to which the folder's path leads now. Blocks, as other methods do unless they say
+    /// otherwise.
     pub(crate) fn open(files: &Arc<Files>) -> io::Result<Root> {
         let path = files.root.canonicalize()?;
         let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
@@ -65,6 +78,7 @@ impl Root {
         Ok(Root {
             files: files.clone(),
             id: FileId::of(&directory.metadata()?),
+            is_local: access::is_local(&directory),
             directory,
             refusal: files.refusal(&path, &path),
             path,
@@ -75,19 +89,33 @@ impl Root {
     }
 
     /// What viewers may have at the `path` of a URL.
-    pub(crate) fn entry(&self, path: &model::Path, now: SystemTime) -> io::Result<Entry> {
+    pub(crate) fn entry(
+        &self,
+        path: &model::Path,
+        now: SystemTime,
+        access: Access,
+    ) -> io::Result<Entry> {
         let path = model::percent::decode(path.without_query().as_bytes());
         let names = path.split(|byte| *byte == b'/').filter(|name| !matches!(*name, b"" | b"."));
-        let within = PathBuf::from_iter(names.map(OsStr::from_bytes));
+        let mut within = PathBuf::with_capacity(path.len());
+        within.extend(names.map(OsStr::from_bytes));
         if path.contains(&0) || within.iter().any(|name| name == "..") {
             return Ok(Entry::Missing);
         }
-        self.entry_for(Reader::Viewer, &within, now)
+        self.entry_for(Reader::Viewer(access), &within, now)
     }
 
     /// The same for one of the [`SETTINGS_FILES`], which viewers may not have.
     pub(crate) fn settings(&self, name: &str, now: SystemTime) -> io::Result<Entry> {
         self.entry_for(Reader::Settings, Path::new(name), now)
+    }
+
+    /// The stamp of one of the [`SETTINGS_FILES`], if it exists. Fails instead of blocking.
+    pub(crate) fn cached_stamp(&self, name: &str) -> io::Result<Option<Stamp>> {
+        match self.open_beneath(Path::new(name), Access::Cached) {
+            Err(Errno::NOENT) => Ok(None),
+            file => Ok(Some(Stamp::of(&file?.metadata()?))),
+        }
     }
 
     /// Whether it has neither been deleted nor moved.
@@ -154,35 +182,45 @@ impl Root {
         }
     }
 
+    fn open_beneath(&self, within: &Path, access: Access) -> rustix::io::Result<File> {
+        if access == Access::Cached && !self.is_local {
+            return Err(Errno::AGAIN);
+        }
+        access.open(&self.directory, if within.is_empty() { Path::new(".") } else { within })
+    }
+
     fn find(&self, reader: Reader, within: &Path, now: SystemTime) -> io::Result<Entry> {
-        let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-        let resolve = ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS;
-        let name = Path::new(".").join(within);
-        let (file, real) =
-            match rustix::fs::openat2(&self.directory, name, flags, Mode::empty(), resolve) {
-                Ok(file) => (Some(File::from(file)), self.path.join(within)),
-                Err(Errno::NOENT | Errno::NOTDIR) => return Ok(Entry::Missing),
-                // Mostly a link. Linux before 5.6 lacks the call, and other errors come again.
-                Err(_) => (None, self.confirmed_path()?.join(within).canonicalize()?),
-            };
-        let stat = file.as_ref().map_or_else(|| real.metadata(), File::metadata)?;
-        if let Some(refusal) = self.refusal(reader, within, &real, &stat, now)? {
+        let access = reader.access();
+        let place = match self.open_beneath(within, access) {
+            Ok(file) => Either::Left(file),
+            Err(Errno::NOENT | Errno::NOTDIR) => return Ok(Entry::Missing),
+            // Mostly a link. Linux before 5.6 lacks the call, and other errors come again.
+            Err(_) => {
+                access.permit_blocking()?;
+                Either::Right(self.confirmed_path()?.join(within).canonicalize()?)
+            }
+        };
+        let (stat, real) = match &place {
+            Either::Left(file) => (file.metadata()?, None),
+            Either::Right(real) => (real.metadata()?, Some(real.as_path())),
+        };
+        if let Some(refusal) = self.refusal(reader, within, real, &stat, now)? {
             return Ok(Entry::Refused(refusal));
         }
-        Ok(match file {
+        Ok(match place {
             _ if stat.is_dir() => Entry::Directory,
             _ if !stat.is_file() => Entry::Refused(Refusal::NoRegularFile),
-            Some(file) => Entry::File(file, Stamp::of(&stat)),
-            None => Entry::File(open_unchanged(&real, &stat)?, Stamp::of(&stat)),
+            Either::Left(file) => Entry::File(file, Stamp::of(&stat)),
+            Either::Right(real) => Entry::File(open_unchanged(&real, &stat)?, Stamp::of(&stat)),
         })
     }
 
-    /// That of the path `within`, which leads to `real`.
+    /// That of the path `within`. If it has a link, it leads to `real`.
     fn refusal(
         &self,
         reader: Reader,
         within: &Path,
-        real: &Path,
+        real: Option<&Path>,
         stat: &Metadata,
         now: SystemTime,
     ) -> io::Result<Option<Refusal>> {
@@ -190,14 +228,12 @@ impl Root {
             |name: &OsStr| SETTINGS_FILES.iter().any(|it| name.eq_ignore_ascii_case(it));
         let refusal = if self.is_hidden(within) {
             Some(Refusal::DotName)
-        } else if real.file_name().is_some_and(is_settings) && !stat.is_dir() {
+        } else if real.unwrap_or(within).file_name().is_some_and(is_settings) && !stat.is_dir() {
             Some(Refusal::Settings)
-        } else if real.as_os_str() == self.path.join(within).as_os_str() {
-            self.refusal
         } else {
-            self.files.refusal(&self.path, real)
+            real.map_or(self.refusal, |real| self.files.refusal(&self.path, real))
         };
-        let refusal = refusal.filter(|it| reader == Reader::Viewer || *it == Refusal::NodeData);
+        let refusal = refusal.filter(|it| reader != Reader::Settings || *it == Refusal::NodeData);
         if refusal.is_some() {
             return Ok(refusal);
         }
@@ -207,8 +243,9 @@ impl Root {
         if public().contains(&key) {
             return Ok(None);
         }
-        self.confirmed_path()?;
-        if node_data(real)?.is_some() {
+        reader.access().permit_blocking()?;
+        let direct = self.confirmed_path()?.join(within);
+        if node_data(real.unwrap_or(&direct))?.is_some() {
             return Ok(Some(Refusal::NodeData));
         }
         // While a data directory is copied, its marker may be the last file to arrive.

@@ -8,7 +8,6 @@ use bytes::Bytes;
 use caching::{Condition, Ranged};
 use futures_util::{StreamExt, stream};
 use http::header::{ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, DATE, ETAG, LAST_MODIFIED};
-use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode};
 use http_body_util::StreamBody;
 use http_body_util::combinators::UnsyncBoxBody;
@@ -19,19 +18,20 @@ use offload::Pool;
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
 use crate::content::{CHUNK_BYTES, Content};
+use crate::request::FileRequest;
 
 pub(crate) type Body = UnsyncBoxBody<Bytes, io::Error>;
 
 /// Completes the `response` with `content`, as far as the request's conditions and range want it.
 pub(crate) fn send(
-    request: &Parts,
+    request: FileRequest<'_>,
     content: Content,
     threads: &Arc<Pool>,
     response: &mut Response<Body>,
 ) -> io::Result<()> {
     let length = content.length();
     let headers = response.headers_mut();
-    let Parts { method, headers: conditions, .. } = request;
+    let FileRequest { method, headers: conditions, .. } = request;
     let (status, bytes) = match caching::evaluate(method, conditions, StatusCode::OK, headers) {
         Condition::NotModified => (StatusCode::NOT_MODIFIED, 0..0),
         Condition::PreconditionFailed => (StatusCode::PRECONDITION_FAILED, 0..0),

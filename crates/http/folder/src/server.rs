@@ -7,9 +7,8 @@ use std::time::{Duration, SystemTime};
 
 use caching::unfinished::{self, FORBIDDING};
 use http::header::{
-    ALLOW, CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION,
+    ALLOW, CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, IF_NONE_MATCH, LOCATION,
 };
-use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -24,16 +23,20 @@ use offload::Pool;
 use tokio::io::{DuplexStream, duplex};
 use tokio_util::sync::CancellationToken;
 
+use crate::access::Access;
 use crate::content::Content;
 use crate::files::{Files, HEADERS_FILE, Refusal, SETTINGS_FILES};
 use crate::lookup::{Lookup, Outcome, normalized};
 use crate::release::{Release, Releases};
+use crate::request::FileRequest;
 use crate::root::Entry;
 use crate::send::{Body, add_validators, content_type, send};
 use crate::settings::has_directive;
 use crate::target::{is_about_file, target};
 
 const BUFFER_BYTES: usize = 64 * 1024;
+/// The lines of a file's response without `_headers`, and those that a node adds to it.
+const USUAL_HEADERS: usize = 12;
 /// Concurrent calls of the file system for one folder. Further requests wait.
 const THREADS_MAX: usize = 32;
 /// How often a request begins again, since a deploy has replaced its release or its file.
@@ -71,13 +74,17 @@ impl Server {
         // An error closes the connection, so that caches serve what they have.
         let service = service_fn(move |request: Request<Incoming>| {
             let server = self.clone();
-            let threads = self.threads.clone();
             let is_allowed = is_allowed();
-            let respond = move || match is_allowed {
-                true => server.respond(&request.into_parts().0),
-                false => Err(ErrorKind::PermissionDenied.into()),
-            };
-            async move { threads.call(respond).await? }
+            async move {
+                if !is_allowed {
+                    return Err(ErrorKind::PermissionDenied.into());
+                }
+                let (head, _) = request.into_parts();
+                if let Some(response) = server.revalidate(FileRequest::of(&head)) {
+                    return Ok(response);
+                }
+                server.threads.clone().call(move || server.respond(FileRequest::of(&head))).await?
+            }
         });
         let mut http = http1::Builder::new();
         // Without `writev`, hyper would copy chunks into a buffer of its own.
@@ -111,10 +118,17 @@ impl Server {
         }
     }
 
+    /// The 304 for `request`, if the kernel's caches tell that its file is unchanged. Does not block.
+    pub(crate) fn revalidate(&self, request: FileRequest<'_>) -> Option<Response<Body>> {
+        request.headers.get(IF_NONE_MATCH)?;
+        let response = self.respond_from_last_release(request, Access::Cached).ok();
+        response.filter(|it| it.status() == StatusCode::NOT_MODIFIED)
+    }
+
     #[expect(clippy::disallowed_methods, reason = "it runs on a thread that may block")]
-    fn respond(&self, request: &Parts) -> io::Result<Response<Body>> {
+    fn respond(&self, request: FileRequest<'_>) -> io::Result<Response<Body>> {
         for _ in 1..ATTEMPTS_MAX {
-            match self.respond_from_last_release(request) {
+            match self.respond_from_last_release(request, Access::Blocking) {
                 Ok(response) => return Ok(response),
                 Err(error) if error.kind() == ErrorKind::NotFound => {
                     std::thread::sleep(RENAME_PAUSE)
@@ -122,20 +136,24 @@ impl Server {
                 Err(_) => {}
             }
         }
-        self.respond_from_last_release(request)
+        self.respond_from_last_release(request, Access::Blocking)
     }
 
     /// Fails if that is no longer the current one.
-    fn respond_from_last_release(&self, request: &Parts) -> io::Result<Response<Body>> {
+    fn respond_from_last_release(
+        &self,
+        request: FileRequest<'_>,
+        access: Access,
+    ) -> io::Result<Response<Body>> {
         let now = (self.clock)();
-        let release = self.releases.last(now)?;
-        let sent = request.uri.path_and_query().map_or("/", |it| it.as_str());
-        let found = look_up(&release, request, sent, now);
-        if !Arc::ptr_eq(&self.releases.current(now)?, &release) {
+        let release = self.releases.last(now, access)?;
+        let found = look_up(&release, request, now, access);
+        if !self.releases.confirms(&release, now, access)? {
             return Err(io::Error::other("the release has changed"));
         }
         let mut response = Response::<Body>::default();
         let headers = response.headers_mut();
+        headers.reserve(USUAL_HEADERS);
         headers.insert(CACHE_CONTROL, HeaderValue::from_static(DEFAULT_CACHE_CONTROL));
         headers.insert(CONTENT_LENGTH, 0.into());
         let is_read = request.method == Method::GET || request.method == Method::HEAD;
@@ -174,22 +192,23 @@ enum Found<'a> {
 
 fn look_up<'a>(
     release: &'a Release,
-    request: &'a Parts,
-    sent: &str,
+    request: FileRequest<'a>,
     now: SystemTime,
+    access: Access,
 ) -> io::Result<Found<'a>> {
-    let Some(url) = normalized(sent) else { return Ok(Found::NoPath) };
+    let Some(url) = normalized(request.target) else { return Ok(Found::NoPath) };
     let Some(settings) = release.settings()? else { return Ok(Found::NoSettings) };
     let mut lookup = Lookup {
         release,
         settings,
         now,
-        host: request.headers.get(HOST).and_then(|it| it.to_str().ok()).unwrap_or_default(),
+        access,
+        host: request.host,
         is_authenticated: request.headers.contains_key(AUTHENTICATED),
         is_for_target: request.headers.contains_key(TARGET),
         refusal: None,
     };
-    let outcome = lookup.run(&url, sent)?;
+    let outcome = lookup.run(&url, request.target)?;
     Ok(Found::Outcome(lookup, url, outcome))
 }
 
@@ -199,13 +218,13 @@ fn keeps_method(outcome: &Outcome) -> bool {
 }
 
 fn answer(
-    (request, threads): (&Parts, &Arc<Pool>),
+    (request, threads): (FileRequest<'_>, &Arc<Pool>),
     lookup: &Lookup<'_>,
     url: &Path,
     outcome: Outcome,
     response: &mut Response<Body>,
 ) -> io::Result<()> {
-    let Lookup { release, settings, now, refusal, .. } = *lookup;
+    let Lookup { release, settings, now, access, refusal, .. } = *lookup;
     let headers = response.headers_mut();
     let mut own = settings.headers(url, &mut |line, problem| {
         release.log_once(HEADERS_FILE, &format!("line {line}: {problem}"));
@@ -225,7 +244,7 @@ fn answer(
     }
     let (status, location) = match outcome {
         Outcome::File(file, stamp, path) => {
-            let content = Content::of(file, stamp, now)?;
+            let content = Content::of(file, stamp, now, access)?;
             headers.insert(CONTENT_TYPE, content_type(&path));
             add_validators(&content, &own, headers)?;
             headers.extend(own_cache_control(&own).map(|it| (OWN_CACHE_CONTROL.clone(), it)));
@@ -267,11 +286,11 @@ fn own_cache_control(own: &HeaderMap) -> Option<HeaderValue> {
 }
 
 /// A site with an `origin_path` has them beside its index file.
-fn warn_of_nested_settings(Lookup { release, now, .. }: &Lookup<'_>, file: &Path) {
+fn warn_of_nested_settings(Lookup { release, now, access, .. }: &Lookup<'_>, file: &Path) {
     let directory = file.as_str().strip_suffix("/index.html").filter(|it| !it.is_empty());
     for name in SETTINGS_FILES {
         if let Some(Ok(path)) = directory.map(|it| Path::parse(&format!("{it}/{name}")))
-            && let Ok(Entry::Refused(Refusal::Settings)) = release.root.entry(&path, *now)
+            && let Ok(Entry::Refused(Refusal::Settings)) = release.root.entry(&path, *now, *access)
         {
             let problem = "is not obeyed, since it is not at the top: serve its directory with \
                 `shoal folder`, or import it with `shoal apply`";

@@ -15,8 +15,8 @@ const TIMER_TICK: Duration = Duration::from_millis(10);
 /// The same for all names of a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct FileId {
-    device: u64,
-    inode: u64,
+    pub(crate) device: u64,
+    pub(crate) inode: u64,
 }
 
 /// What changes whenever a file does, and with `chmod` or a new hard link too.

@@ -6,9 +6,11 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
+use crate::access::Access;
 
 mod deploys;
 mod lines;
+mod revalidation;
 
 /// Files are this old for the server, unless a test sets another clock.
 const AGE: Duration = Duration::from_hours(1);
@@ -390,7 +392,9 @@ fn response_ends_only_if_its_bytes_are_overwritten() {
     let (home, _) = site();
     let path = write(&home, "a.mp4", vec![b'a'; 1 << 20]);
     let stamp = stamp::Stamp::of(&path.metadata().unwrap());
-    let mut content = content::Content::of(fs::File::open(&path).unwrap(), stamp, now()).unwrap();
+    let mut content =
+        content::Content::of(fs::File::open(&path).unwrap(), stamp, now(), Access::Blocking)
+            .unwrap();
     fs::hard_link(&path, home.path().join("release")).unwrap();
     assert!(content.read(0, 10).is_ok());
     fs::write(&path, vec![b'a'; 2 << 20]).unwrap();

@@ -182,8 +182,13 @@ impl Origins for Outbound {
     fn fetch(
         &self,
         origin: &Origin,
-        request: OriginRequest,
+        mut request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
+        if let Some(relay) = &self.pool.ways.relay
+            && let Some(answer) = relay.revalidate(origin, &mut request)
+        {
+            return Box::pin(ready(Ok(answer)));
+        }
         self.begin(origin, request).unwrap_or_else(|error| Box::pin(ready(Err(error))))
     }
 }

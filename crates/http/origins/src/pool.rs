@@ -49,7 +49,7 @@ const RESERVED_SHARE: usize = 8;
 pub(crate) struct Pool {
     /// By the names of the origins; most have one or two lanes.
     lanes: Mutex<BTreeMap<String, Vec<Arc<Lane>>>>,
-    ways: Arc<Ways>,
+    pub(crate) ways: Arc<Ways>,
     by_viewer_max: usize,
 }
 

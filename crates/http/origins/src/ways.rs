@@ -7,10 +7,11 @@ use std::sync::Arc;
 use flow::Bounds;
 use futures_util::future::BoxFuture;
 use http_core::TcpCongestion;
-use model::NodeName;
 use model::purging::Digest;
+use model::{NodeName, Origin};
 use parking_lot::Mutex;
 use policy::sigv4::AccessKey;
+use ports::{OriginAnswer, OriginRequest};
 use rustls::client::ResolvesClientCert;
 use text::aws::AwsCredentials;
 use wire::origins::Endpoint;
@@ -30,6 +31,12 @@ pub trait Relay: std::fmt::Debug + Send + Sync {
         via: &'a [NodeName],
         is_websocket: bool,
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>>;
+
+    /// The 304 of a folder of this node, if that is known without a connection and without waiting.
+    fn revalidate(&self, origin: &Origin, request: &mut OriginRequest) -> Option<OriginAnswer> {
+        let _ = (origin, request);
+        None
+    }
 
     /// Waits while all nodes of `via` that could connect are restarting. That has a limit of its own.
     fn wait_for_restart<'a>(&'a self, via: &'a [NodeName]) -> BoxFuture<'a, ()> {

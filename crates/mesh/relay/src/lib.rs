@@ -28,7 +28,7 @@ use model::origin::{local_name, tunnel_name};
 use model::{Member, Moment, NodeName, Origin};
 use origins::{Outbound, Relayed};
 use parking_lot::Mutex;
-use ports::Members;
+use ports::{Members, OriginAnswer, OriginRequest};
 use serve::Quota;
 use transport::pipe::{self, Duplex, Pipe};
 use transport::{Channel, Links, Target};
@@ -81,9 +81,7 @@ impl origins::Relay for Relay {
         via: &'a [NodeName],
         is_websocket: bool,
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>> {
-        if let Some(site) =
-            local_name(domain_name).filter(|_| via.is_empty() || self.member().is_among(via))
-        {
+        if let Some(site) = self.own_local(domain_name, via) {
             let dial = Dial { domain_name: domain_name.to_owned(), port };
             return self
                 .open_local_or_other(site, dial, via)
@@ -107,6 +105,11 @@ impl origins::Relay for Relay {
             Ok(Some(if is_websocket { pipe.until(self.pauses.next(node)) } else { pipe }))
         };
         open.map(|opened| Ok(opened?.map(|pipe| Box::new(pipe) as _))).boxed()
+    }
+
+    fn revalidate(&self, origin: &Origin, request: &mut OriginRequest) -> Option<OriginAnswer> {
+        let site = self.own_local(&origin.domain_name, &origin.via)?;
+        self.local_origins.revalidate(site, &self.replica, request)
     }
 
     fn wait_for_restart<'a>(&'a self, via: &'a [NodeName]) -> BoxFuture<'a, ()> {
@@ -186,6 +189,11 @@ impl Relay {
         })
     }
 
+    /// The site whose folder or socket `domain_name` is, if this node is to open it.
+    fn own_local<'a>(&self, domain_name: &'a str, via: &[NodeName]) -> Option<&'a str> {
+        local_name(domain_name).filter(|_| via.is_empty() || self.member().is_among(via))
+    }
+
     /// If this node lacks the folder of `site`, another one in `via` may have a copy.
     async fn open_local_or_other(
         &self,
@@ -212,11 +220,14 @@ impl Relay {
             format!("{me} has no folder or socket for {site}: run `shoal folder {site} PATH` there")
         };
         let origin = self.local_origins.get(site).ok_or_else(missing)?;
-        let guarding = self.local_origins.clone().guarding_site(site, self.replica.clone());
-        if let Some(other) = guarding() {
+        if let Some(other) = self.local_origins.guarding_site(site, &self.replica) {
             return Err(format!("the site {other} guards this folder: give {site} a domain"));
         }
-        let opened = origin.connect_while(Box::new(move || guarding().is_none())).await;
+        let all = self.local_origins.clone();
+        let replica = self.replica.clone();
+        let site = site.to_owned();
+        let is_allowed = move || all.guarding_site(&site, &replica).is_none();
+        let opened = origin.connect_while(Box::new(is_allowed)).await;
         Ok(Box::new(opened.map_err(|error| format!("{me} cannot open it: {}", error.kind()))?))
     }
 

@@ -1,11 +1,13 @@
 //! This machine's folders and sockets, which a reload replaces.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use folder::LocalOrigin;
+use folder::{FileRequest, LocalOrigin};
 use follow::Replica;
+use http::StatusCode;
+use http::header::IF_NONE_MATCH;
 use parking_lot::Mutex;
+use ports::{Body, OriginAnswer, OriginRequest};
 
 /// By the name of their site.
 #[derive(Default)]
@@ -31,22 +33,30 @@ impl LocalOrigins {
         self.0.lock().get(site).cloned()
     }
 
-    /// Finds, each time that it is called, another site whose guards `site` would bypass, since both
-    /// have one folder or socket.
-    pub(crate) fn guarding_site(
-        self: Arc<Self>,
+    /// The 304 of the folder of `site`, if that is known at once.
+    pub(crate) fn revalidate(
+        &self,
         site: &str,
-        replica: Arc<Replica>,
-    ) -> impl Fn() -> Option<String> + Send + use<> {
-        let site = site.to_owned();
-        move || {
-            let state = replica.state();
-            state.is_open_first_site(&site).then_some(())?;
-            let all = self.0.lock();
-            let path = all.get(&site)?.path();
-            let mut others = all.iter().filter(|(name, it)| **name != site && it.path() == path);
-            others.find(|(name, _)| state.has_guards(name)).map(|(name, _)| name.clone())
-        }
+        replica: &Replica,
+        request: &mut OriginRequest,
+    ) -> Option<OriginAnswer> {
+        let OriginRequest { method, host, target, headers, .. } = request;
+        headers.base().get(IF_NONE_MATCH)?;
+        let folder = self.get(site).filter(|_| self.guarding_site(site, replica).is_none())?;
+        let request =
+            FileRequest { method, host: &host.to_string(), target, headers: headers.edit() };
+        let headers = folder.revalidate(request)?;
+        Some(OriginAnswer { status: StatusCode::NOT_MODIFIED, headers, body: Body::Empty })
+    }
+
+    /// Another site whose guards `site` would bypass, since both have one folder or socket.
+    pub(crate) fn guarding_site(&self, site: &str, replica: &Replica) -> Option<String> {
+        let state = replica.state();
+        state.is_open_first_site(site).then_some(())?;
+        let all = self.0.lock();
+        let path = all.get(site)?.path();
+        let mut others = all.iter().filter(|(name, it)| *name != site && it.path() == path);
+        others.find(|(name, _)| state.has_guards(name)).map(|(name, _)| name.clone())
     }
 
     pub fn sites(&self) -> Vec<String> {
