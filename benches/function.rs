@@ -16,7 +16,9 @@ use functions::Engine;
 use futures_util::future::join_all;
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::{LogPosition, Path};
-use policy::function::{FunctionRequest, FunctionResponse, Occasion, Returned, event, returned};
+use policy::function::{
+    FunctionRequest, FunctionResponse, Occasion, RequestFields, Returned, event, returned,
+};
 use ports::{FunctionCall, Functions};
 use rustix::time::{ClockId, clock_gettime};
 
@@ -104,7 +106,7 @@ async fn answer(engine: &Engine, function: &Arc<Function>, age: u32) {
     }
     headers.insert("age", age.into());
     let path = Path::parse("/index.html?a=1").expect("a path");
-    let request = FunctionRequest::of(&Method::GET, "shop.example", &path, &headers);
+    let request = FunctionRequest::of(&Method::GET, &path);
     let response = FunctionResponse::of(StatusCode::OK, &headers);
     let occasion = Occasion {
         distribution_domain_name: "shop.example".into(),
@@ -113,10 +115,9 @@ async fn answer(engine: &Engine, function: &Arc<Function>, age: u32) {
         request_id: "1".into(),
     };
     let event = event(&occasion, "203.0.113.7".into());
-    let [request, tables @ ..] = request.to_texts();
     let call = FunctionCall {
-        request,
-        tables: Some(tables),
+        request: request.to_text(),
+        fields: RequestFields { host: "shop.example".into(), headers: headers.clone().into() },
         response: response.to_text(),
         ..call(function, event)
     };
@@ -133,7 +134,7 @@ fn call(function: &Arc<Function>, event: String) -> FunctionCall {
         values: None,
         event,
         request: String::new(),
-        tables: None,
+        fields: RequestFields::default(),
         response: String::new(),
         query,
         date,

@@ -11,10 +11,10 @@ use std::time::UNIX_EPOCH;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::fields::stored;
-use model::{Attributes, DefinitionName, Path};
+use model::{Attributes, DefinitionName, Path, RequestHeaders};
 use policy::function::{
     self, AnsweredNow, AskedNow, ChosenOrigin, Flaw, FunctionRequest, FunctionResponse, Occasion,
-    Returned,
+    RequestFields, Returned,
 };
 use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, FunctionCall, FunctionFault};
@@ -52,7 +52,7 @@ async fn run(
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
-    let input = FunctionInput::at(request, &request.headers, name, account);
+    let input = FunctionInput::at(request, request.headers.clone(), name, account);
     let (returned, origin, flawed) = input.call(edge, "viewer-request", None).await?;
     match returned {
         Returned::Response(written) => {
@@ -62,7 +62,7 @@ async fn run(
         }
         Returned::Request(now) => {
             let path = &request.resolved.requested_url.path;
-            let changed = input.request.changed(&now, path, &request.headers).map_err(&flawed)?;
+            let changed = input.request.changed(&now, path, &input.fields).map_err(&flawed)?;
             let AskedNow { path, headers } = changed;
             request.headers = request.headers.with_map(headers);
             remove_internal(&mut request.headers);
@@ -114,6 +114,7 @@ fn written(status: StatusCode, mut headers: HeaderMap, body: Vec<u8>, method: &M
 pub(crate) struct FunctionInput {
     name: DefinitionName,
     request: FunctionRequest,
+    fields: RequestFields,
     resolved: Resolved,
     viewer: String,
     request_id: Option<String>,
@@ -138,19 +139,20 @@ impl FunctionInput {
         request
             .websocket
             .is_none()
-            .then(|| Box::new(FunctionInput::at(request, &headers, name, account)))
+            .then(|| Box::new(FunctionInput::at(request, headers, name, account)))
     }
 
     fn at(
         request: &ViewerRequest,
-        headers: &HeaderMap,
+        headers: RequestHeaders,
         name: DefinitionName,
         account: &Account,
     ) -> FunctionInput {
         let ViewerRequest { method, sent, resolved, .. } = request;
         FunctionInput {
             name,
-            request: FunctionRequest::of(method, &sent.host, &resolved.requested_url.path, headers),
+            request: FunctionRequest::of(method, &resolved.requested_url.path),
+            fields: RequestFields { host: sent.host.to_string(), headers },
             resolved: resolved.clone(),
             viewer: request.viewer.map_or(String::new(), |viewer| viewer.address().to_string()),
             request_id: account.request_id.as_ref().and_then(|id| Some(id.to_str().ok()?.into())),
@@ -221,13 +223,12 @@ impl FunctionInput {
             event_type,
             request_id: self.request_id.clone().unwrap_or_else(new_id),
         };
-        let [request, headers, cookies] = self.request.to_texts();
         let call = FunctionCall {
             function: function.clone(),
             values: state.values_for(&function).cloned(),
             event: function::event(&occasion, self.viewer.clone()),
-            request,
-            tables: Some([headers, cookies]),
+            request: self.request.to_text(),
+            fields: self.fields.clone(),
             response: response.map(FunctionResponse::to_text).unwrap_or_default(),
             query: self.resolved.requested_url.path.query().map(str::to_owned),
             date: edge.world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default(),

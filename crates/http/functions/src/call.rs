@@ -1,7 +1,10 @@
 //! What became of a call.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
+
+use policy::function::FieldSelection;
 
 /// A finished call.
 #[derive(Debug)]
@@ -17,22 +20,22 @@ pub struct Done {
 }
 
 /// What the result of a call depends on, besides the function and what the event is about.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Needs {
     /// Nothing.
     Nothing,
-    /// All of the request, with its headers and cookies.
-    Request,
+    /// The request, with these of its headers and cookies.
+    Request(Arc<[FieldSelection]>),
     /// The call: its time, its viewer, chance, or a store. Or it has failed.
     Call,
 }
 
 impl Needs {
-    /// Those that the environment has put before the result.
-    pub(crate) fn of(said: &str) -> Needs {
+    /// Those that the environment has put before the result of a call that has read `fields`.
+    pub(crate) fn of(said: &str, fields: Vec<FieldSelection>) -> Needs {
         match said.as_bytes().first() {
             Some(b'0') => Needs::Nothing,
-            Some(b'1') => Needs::Request,
+            Some(b'1') => Needs::Request(fields.into()),
             Some(_) | None => Needs::Call,
         }
     }

@@ -202,6 +202,7 @@
   globalThis.cf = cf;
   loaded.set('cloudfront', cf);
 
+  const WRITABLE = { writable: true, enumerable: true, configurable: true };
   // Objects may have properties of their own by names that their frozen prototypes have, too.
   const yielding = (prototype) => {
     for (const name of ownKeys(prototype)) {
@@ -211,8 +212,7 @@
         get() { return value; },
         set(given) {
           if (this === prototype) throw new TypeError(`"${Text(name)}" cannot be replaced`);
-          const writable = { writable: true, enumerable: true, configurable: true };
-          defineProperty(this, name, { value: given, ...writable });
+          defineProperty(this, name, { value: given, ...WRITABLE });
         },
       });
     }
@@ -244,81 +244,126 @@
     loaded.set(name, module);
   };
 
-  // The request of this call, and whether each of its tables is still unread.
-  let lazy;
-  // Leaves the unread tables out of the JSON of `request`, and says which those are.
-  const hideUnread = (request) => {
-    if (request !== lazy?.request || 'toJSON' in request) return undefined;
-    const hide = (name) =>
-      lazy[name]() && Reflect.defineProperty(request, name, { enumerable: false });
-    return { headers: hide('headers'), cookies: hide('cookies') };
+  // The parts of an event are proxies, whose targets are filled when the function looks: headers one
+  // by one, the others whole. A part is the handler of its proxy. Until it is whole, it has the
+  // `names` that were looked at.
+  let reads = 0;
+  // Those of the present call, by key. A part that held its proxy would only be freed by the collector.
+  let parts, proxies;
+  const put = (target, name, value) => {
+    if (name === '__proto__') defineProperty(target, name, { value, ...WRITABLE });
+    else target[name] = value;
   };
+  const fill = (part) => {
+    const { target, names } = part;
+    const all = part.read(part.key);
+    // What the function has already got or set moves to its place.
+    const own = Object.getOwnPropertyDescriptors(target);
+    const move = (name) =>
+      Reflect.deleteProperty(target, name) && defineProperty(target, name, own[name]);
+    for (const name of ownKeys(all)) {
+      if (!names.includes(name)) put(target, name, all[name]);
+      else if (Object.hasOwn(own, name)) move(name);
+    }
+    for (const name of names) if (Object.hasOwn(own, name) && !Object.hasOwn(all, name)) move(name);
+    part.names = undefined;
+    Object.setPrototypeOf(part, null);
+  };
+  const touch = (part, name) => {
+    if (part.names.includes(name)) return;
+    reads++;
+    needs |= part.need;
+    const isHeader = part.key === 'headers' && typeof name === 'string'
+      && name === name.toLowerCase() && name.isWellFormed();
+    if (!isHeader) return fill(part);
+    const entry = native.header(name);
+    if (entry) put(part.target, name, parse(entry));
+    part.names.push(name);
+  };
+  const TRAPS = {
+    __proto__: null,
+    set(target, name, value, receiver) {
+      touch(this, name);
+      return Reflect.set(target, name, value, receiver === proxies[this.key] ? target : receiver);
+    },
+  };
+  for (const trap of ['get', 'has', 'deleteProperty', 'defineProperty', 'getOwnPropertyDescriptor',
+    'ownKeys', 'preventExtensions']) {
+    const forward = Reflect[trap];
+    TRAPS[trap] = function (target, name, third) {
+      touch(this, name);
+      return forward(target, name, third);
+    };
+  }
+  const lazy = (key, need, read, target = {}) => {
+    parts[key] = { __proto__: TRAPS, key, need, read, target, names: [] };
+    return proxies[key] = new Proxy(target, parts[key]);
+  };
+
+  // What belongs to the present call.
+  let eventText, requestText, rawQuery;
+  const RAW_QUERY = { value: freeze(() => rawQuery) };
+  const withQuery = (request) => request && defineProperty(request, 'rawQueryString', RAW_QUERY);
+  const readEvent = (key) => Object(parse(eventText)[key]);
+  const readTable = (key) => parse(native[key]());
+  const readRequest = () => {
+    const request = parse(requestText);
+    request.headers = lazy('headers', REQUEST, readTable);
+    request.cookies = lazy('cookies', REQUEST, readTable);
+    return request;
+  };
+
+  // Replaces a proxy in `request` by its target, which can be written without making it whole.
+  const unwrap = (request, key) => request[key] === proxies[key]
+    && Reflect.defineProperty(request, key, { value: parts[key].target }) ? parts[key] : undefined;
   const written = (output) => {
     if (output === null || typeof output !== 'object') return stringify({ output });
     if ('statusCode' in output) return stringify({ response: output });
-    return stringify({ unread: hideUnread(output), request: output, origin });
+    if (!parts.headers || 'toJSON' in output) return stringify({ request: output, origin });
+    const headers = unwrap(output, 'headers');
+    const cookies = unwrap(output, 'cookies');
+    for (;;) {
+      const readsBefore = reads;
+      const partial = { headers: headers?.names, cookies: cookies?.names };
+      const text = stringify({ partial, request: output, origin });
+      // The output may have a part at a second place, where writing it has filled it.
+      if (reads === readsBefore) return text;
+    }
   };
   // The needs are the first character of the result.
   const said = (output) => {
     const text = written(output);
     return needs + text;
   };
-  // A part of the event that is only read if the function looks at it. The result tells whether
-  // it has neither been read nor replaced.
-  const later = (event, name, read) => {
-    let known = later;
-    const get = () => known === later ? (known = read()) : known;
-    defineProperty(event, name, {
-      configurable: true,
-      enumerable: true,
-      get,
-      set(changed) { known = changed; },
-    });
-    return () => known === later && getOwnPropertyDescriptor(event, name)?.get === get;
-  };
-  const withTables = (request, tables) => {
-    if (!tables) return request;
-    const [headers, cookies] = ['headers', 'cookies'].map((name, at) => later(request, name, () => {
-      needs |= REQUEST;
-      return parse(tables[at]);
-    }));
-    lazy = { request, headers, cookies };
-    return request;
-  };
   // Runs the top level of the code.
   const start = (code, date) => {
     time = date;
     needs = 0;
-    origin = byteStrings = lazy = undefined;
+    origin = byteStrings = undefined;
+    parts = {};
+    proxies = {};
     const handler = code(importFrom);
     if (typeof handler === 'function') return handler;
     throw new TypeError('there is no handler: define `function handler(event)` at the top level');
   };
-  function call(code, event, request, tables, response, date, rawQuery) {
+  function call(code, event, request, response, date, query) {
+    eventText = event;
+    requestText = request;
+    rawQuery = query;
     const handler = start(code, date);
-    const withQuery = (one) =>
-      one && defineProperty(one, 'rawQueryString', { value: () => rawQuery });
-    let given = {};
+    let given;
     if (request === '') {
       given = parse(event);
       withQuery(given.request);
     } else {
-      let frame;
-      for (const name of ['version', 'context', 'viewer']) {
-        later(given, name, () => {
-          needs |= CALL;
-          return (frame ??= parse(event))[name];
-        });
-      }
-      if (response === '') {
-        given.request = withQuery(withTables(parse(request), tables));
-      } else {
-        later(given, 'request', () => {
-          needs |= REQUEST;
-          return withQuery(withTables(parse(request), tables));
-        });
-        given.response = parse(response);
-      }
+      given = {
+        version: '1.0',
+        context: lazy('context', CALL, readEvent),
+        viewer: lazy('viewer', CALL, readEvent),
+        request: response === '' ? withQuery(readRequest())
+          : lazy('request', REQUEST, readRequest, withQuery({})),
+      };
+      if (response !== '') given.response = parse(response);
     }
     const output = handler(given);
     return output instanceof Promise ? output.then(said) : said(output);

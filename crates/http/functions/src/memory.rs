@@ -1,15 +1,17 @@
 //! Remembers results that can only be the same again: the function has looked at nothing but what
-//! the event is about, and perhaps the request.
+//! the event is about, and perhaps the request with some of its headers.
 //!
 //! So a function that rewrites a popular URL, or adds a field to its responses, runs once for that,
 //! and not for each viewer.
 
 use std::collections::HashMap;
+use std::fmt::Write;
 use std::mem;
 use std::sync::Arc;
 
 use model::CacheKey;
 use parking_lot::Mutex;
+use policy::function::FieldSelection;
 use ports::FunctionCall;
 
 use crate::call::{Done, Needs};
@@ -34,21 +36,21 @@ struct Halves {
 #[derive(Clone)]
 enum Known {
     Result(Arc<str>),
-    /// The function has looked at the request, so that belongs to the key.
-    NeedsRequest,
+    /// The last call has looked at the request and these fields, so they belong to the key.
+    NeedsRequest(Arc<[FieldSelection]>),
 }
 
 impl Memory {
     /// The result of `call`, if it is known.
     pub(crate) fn find(&self, call: &FunctionCall) -> Option<String> {
-        let mut halves = self.0.lock();
-        match halves.find(&key(call, false))? {
-            Known::Result(result) => Some(result.to_string()),
-            Known::NeedsRequest => match halves.find(&key(call, true))? {
-                Known::Result(result) => Some(result.to_string()),
-                Known::NeedsRequest => None,
-            },
-        }
+        let find = |key| self.0.lock().find(&key);
+        let key = key(call);
+        let known = match find(key)? {
+            Known::NeedsRequest(fields) => find(key_with_request(key, call, &fields))?,
+            result => result,
+        };
+        let Known::Result(result) = known else { return None };
+        Some(result.to_string())
     }
 
     /// Remembers the result of `call`, if it depends on nothing else.
@@ -58,11 +60,13 @@ impl Memory {
         if call.request.is_empty() || done.needs == Needs::Call {
             return;
         }
-        let mut halves = self.0.lock();
-        if done.needs == Needs::Request {
-            halves.keep(key(call, false), Known::NeedsRequest);
+        let keep = |key, known| self.0.lock().keep(key, known);
+        let mut key = key(call);
+        if let Needs::Request(fields) = &done.needs {
+            keep(key, Known::NeedsRequest(fields.clone()));
+            key = key_with_request(key, call, fields);
         }
-        halves.keep(key(call, done.needs == Needs::Request), Known::Result(result.as_str().into()));
+        keep(key, Known::Result(result.as_str().into()));
     }
 }
 
@@ -80,7 +84,7 @@ impl Halves {
     fn keep(&mut self, key: CacheKey, known: Known) {
         let text = match &known {
             Known::Result(result) => result.len(),
-            Known::NeedsRequest => 0,
+            Known::NeedsRequest(fields) => fields.iter().map(selection_bytes).sum(),
         };
         self.bytes += text + ENTRY_BYTES;
         self.new.insert(key, known);
@@ -90,20 +94,32 @@ impl Halves {
     }
 }
 
+fn selection_bytes(selection: &FieldSelection) -> usize {
+    let name = if let FieldSelection::Header(name) = selection { name.len() } else { 0 };
+    size_of::<FieldSelection>() + name
+}
+
 /// The key of a result: the function, and what the event is about. That is the method and the URL in
 /// a function for requests.
-fn key(call: &FunctionCall, with_request: bool) -> CacheKey {
-    let function = &call.function;
+fn key(call: &FunctionCall) -> CacheKey {
+    let FunctionCall { function, response, .. } = call;
     let version = format!("{} {}", function.name, function.version);
-    let is_about_request = call.response.is_empty();
+    let [request, query] = if response.is_empty() { request_of(call) } else { [""; 2] };
+    CacheKey::of(&[&version, response, request, query].map(str::as_bytes))
+}
+
+/// The same `key` with the request, and with what the function gets for these `fields`.
+fn key_with_request(key: CacheKey, call: &FunctionCall, fields: &[FieldSelection]) -> CacheKey {
+    let mut seen = String::new();
+    for selection in fields {
+        let text = call.fields.to_text(selection).unwrap_or_default();
+        _ = writeln!(seen, "{selection:?}{text}");
+    }
+    let [request, query] = request_of(call).map(str::as_bytes);
+    CacheKey::of(&[key.as_bytes(), request, query, seen.as_bytes()])
+}
+
+fn request_of(call: &FunctionCall) -> [&str; 2] {
     // No query string is a `#`.
-    let query = call.query.as_deref().unwrap_or("#");
-    let request = match is_about_request || with_request {
-        true => [call.request.as_bytes(), query.as_bytes()],
-        false => [&[][..]; 2],
-    };
-    let tables = call.tables.as_ref().filter(|_| with_request);
-    let [headers, cookies] = tables.map_or([&[][..]; 2], |it| it.each_ref().map(String::as_bytes));
-    let response = call.response.as_bytes();
-    CacheKey::of(&[version.as_bytes(), response, request[0], request[1], headers, cookies])
+    [&call.request, call.query.as_deref().unwrap_or("#")]
 }

@@ -1,4 +1,5 @@
-//! What `environment.js` asks of the program: digests, encodings, modules, the log and the store.
+//! What `environment.js` asks of the program: digests, encodings, modules, the log, the store, and
+//! the headers and cookies of the request.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -7,6 +8,7 @@ use std::time::Duration;
 
 use control::functions::Values;
 use model::limits::functions::{LINE_BYTES_MAX, LINES_MAX};
+use policy::function::{FieldSelection, RequestFields};
 use rquickjs::{ArrayBuffer, Ctx, Exception, Function, Object};
 
 use crate::digest;
@@ -32,6 +34,9 @@ pub(crate) struct Host {
     /// The module without which the call cannot go on.
     pub(crate) missing: Cell<Option<Module>>,
     pub(crate) values: RefCell<Option<Arc<Values>>>,
+    pub(crate) fields: RefCell<Option<RequestFields>>,
+    /// What the call has read of them.
+    pub(crate) read: RefCell<Vec<FieldSelection>>,
     pub(crate) lines: RefCell<Vec<String>>,
 }
 
@@ -71,6 +76,15 @@ pub(crate) fn native<'js>(ctx: &Ctx<'js>, host: &Rc<Host>) -> rquickjs::Result<O
         Err(Exception::throw_internal(&ctx, "the module is not loaded yet"))
     };
     native.set("missing", Function::new(ctx.clone(), missing)?)?;
+    let reader = host.clone();
+    let header = move |name: String| reader.read(FieldSelection::Header(name));
+    native.set("header", Function::new(ctx.clone(), header)?)?;
+    for (name, table) in
+        [("headers", FieldSelection::Headers), ("cookies", FieldSelection::Cookies)]
+    {
+        let reader = host.clone();
+        native.set(name, Function::new(ctx.clone(), move || reader.read(table.clone()))?)?;
+    }
     let said = host.clone();
     native.set("log", Function::new(ctx.clone(), move |line: String| said.say(line))?)?;
     let stored = host.clone();
@@ -98,6 +112,12 @@ pub(crate) fn native<'js>(ctx: &Ctx<'js>, host: &Rc<Host>) -> rquickjs::Result<O
 }
 
 impl Host {
+    fn read(&self, selection: FieldSelection) -> Option<String> {
+        let text = self.fields.borrow().as_ref()?.to_text(&selection);
+        self.read.borrow_mut().push(selection);
+        text
+    }
+
     fn say(&self, line: String) {
         let mut lines = self.lines.borrow_mut();
         if lines.len() < LINES_MAX {

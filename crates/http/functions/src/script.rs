@@ -123,19 +123,19 @@ impl Script {
     /// Calls the function once.
     pub(crate) fn run(&self, call: &FunctionCall) -> Done {
         self.host.values.replace(call.values.clone());
+        self.host.fields.replace(Some(call.fields.clone()));
         let (result, time) = self.execute(|ctx| {
             let (function, code) =
                 (self.call.clone().restore(ctx)?, self.code.clone().restore(ctx)?);
             let date = call.date.as_millis() as f64;
             let [event, request, response] =
                 [&call.event, &call.request, &call.response].map(String::as_str);
-            let tables =
-                call.tables.as_ref().map(|it| Vec::from_iter(it.iter().map(String::as_str)));
-            let given = (code, event, request, tables, response, date, call.query.as_deref());
+            let given = (code, event, request, response, date, call.query.as_deref());
             function.call::<_, MaybePromise<'_>>(given)?.finish::<String>()
         });
         self.host.values.take();
-        let needs = Needs::of(result.as_ref().map_or("", String::as_str));
+        self.host.fields.take();
+        let needs = Needs::of(result.as_ref().map_or("", String::as_str), self.host.read.take());
         let result = result.map(|said| said.get(1..).unwrap_or_default().to_owned());
         Done { result, needs, lines: self.host.lines.take(), time }
     }

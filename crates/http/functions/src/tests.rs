@@ -1,3 +1,4 @@
+mod fields;
 mod node;
 mod runtime;
 mod samples;
@@ -9,6 +10,7 @@ use std::time::Duration;
 
 use control::functions::{Function, Values};
 use model::LogPosition;
+use policy::function::RequestFields;
 use ports::{FunctionCall, FunctionFault, Functions};
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -27,7 +29,7 @@ fn call(code: &str, event: &Value) -> FunctionCall {
         values: None,
         event: event.to_string(),
         request: String::new(),
-        tables: None,
+        fields: RequestFields::default(),
         response: String::new(),
         query: Some("a=1&b=2".into()),
         date: Duration::from_secs(1_700_000_000),
@@ -121,7 +123,7 @@ fn a_request_is_there_when_a_function_looks() {
         let (request, response) = (r#"{"uri":"/a"}"#.to_owned(), response.to_owned());
         let call = FunctionCall { request, response, ..call(code, &json!({ "viewer": 1 })) };
         let (done, _) = run_once(&call);
-        let expected = format!(r#"{{"request":["/ab",{names}{rest}],"a=1&b=2"]}}"#);
+        let expected = format!(r#"{{"partial":{{}},"request":["/ab",{names}{rest}],"a=1&b=2"]}}"#);
         assert_eq!(done.result.unwrap(), expected);
     }
 }
@@ -303,55 +305,6 @@ proptest! {
         let code = format!("function handler(event) {{ {} \n}}", parts.join(" "));
         let (done, _) = run_once(&call(&code, &json!({ "request": {} })));
         prop_assert!(done.time < Duration::from_secs(1), "{code}: {:?}", done.time);
-    }
-}
-
-/// A call for a request with one header and one cookie, whose values are `value`.
-fn with_tables(body: &str, value: &str) -> FunctionCall {
-    let code = format!("function handler(event) {{ const r = event.request; {body}; }}");
-    let tables = ["h", "c"].map(|name| json!({ name: { "value": value } }).to_string());
-    let request = r#"{"uri":"/a"}"#.to_owned();
-    FunctionCall { request, tables: Some(tables), ..call(&code, &json!({})) }
-}
-
-#[test]
-fn only_the_tables_that_a_function_has_not_touched_are_left_out() {
-    let h = json!({ "h": { "value": "1" } });
-    let c = json!({ "c": { "value": "1" } });
-    let none = Value::Null;
-    let empty = json!({});
-    for (body, unread, headers, cookies) in [
-        ("return r", [true, true], &none, &none),
-        ("r.headers.h; return r", [false, true], &h, &none),
-        ("delete r.headers.h; return r", [false, true], &empty, &none),
-        ("r.cookies = {}; return r", [true, false], &none, &empty),
-        ("delete r.cookies; return r", [true, false], &none, &none),
-        ("return Object.freeze(r)", [false, false], &h, &c),
-        ("return { ...r }", [false, false], &h, &c),
-        ("r.toJSON = () => ({ cookies: {} }); return r", [false, false], &none, &empty),
-        ("return { uri: r.uri }", [false, false], &none, &none),
-    ] {
-        let result = run_once(&with_tables(body, "1")).0.result.unwrap();
-        let result: Value = serde_json::from_str(&result).unwrap();
-        let found = ["headers", "cookies"].map(|name| result["unread"][name] == true);
-        assert_eq!(found, unread, "{body}");
-        let request = &result["request"];
-        assert_eq!([&request["headers"], &request["cookies"]], [headers, cookies], "{body}");
-    }
-}
-
-#[tokio::test]
-async fn a_result_is_only_remembered_for_other_viewers_if_it_has_read_nothing_of_theirs() {
-    for (body, is_for_all) in [
-        ("r.uri += '/index.html'; return r", true),
-        ("r.uri += r.headers.h.value; return r", false),
-        ("return r.cookies.c.value === '1' ? r : { statusCode: 401 }", false),
-        ("return { ...r }", false),
-    ] {
-        let engine = Engine::default();
-        engine.call(with_tables(body, "1")).await.unwrap();
-        assert!(engine.remembers(&with_tables(body, "1")), "{body}");
-        assert_eq!(engine.remembers(&with_tables(body, "2")), is_for_all, "{body}");
     }
 }
 

@@ -8,6 +8,7 @@ mod table;
 mod fields;
 mod querystring;
 mod request;
+mod request_fields;
 mod response;
 mod origin;
 
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use origin::ChosenOrigin;
 pub use request::{AskedNow, FunctionRequest};
+pub use request_fields::{FieldSelection, RequestFields};
 pub use response::{AnsweredNow, FunctionResponse};
 
 /// Where and for whom a function runs.
@@ -81,7 +83,7 @@ struct Output {
     #[serde(default)]
     origin: Option<ChosenOrigin>,
     #[serde(default)]
-    unread: request::Unread,
+    partial: request::Partial,
 }
 
 /// The event for a function, as JSON, without request and response. Functions seldom look at the
@@ -97,8 +99,8 @@ pub fn returned(result: &str) -> Result<(Returned, Option<ChosenOrigin>), Flaw> 
         serde_json::from_str(result).map_err(|error| Flaw::Shape(error.to_string()))?;
     let returned = match output {
         Output { response: Some(response), .. } => Returned::Response(response),
-        Output { request: Some(mut request), unread, .. } => {
-            request.unread = unread;
+        Output { request: Some(mut request), partial, .. } => {
+            request.partial = partial;
             Returned::Request(request)
         }
         Output { .. } => return Err(Flaw::Shape("something else".into())),
@@ -119,7 +121,7 @@ pub fn verify(event: &str, result: &str) -> Result<(), Flaw> {
     let Given { request, response } = given;
     let (none, root) = (HeaderMap::new(), Path::parse("/").expect("it is one"));
     match returned(result)?.0 {
-        Returned::Request(now) => request.changed(&now, &root, &none).map(drop),
+        Returned::Request(now) => request.compare(&now, &root, &none).map(drop),
         Returned::Response(now) => response.changed(&now, &none).map(drop),
     }
 }

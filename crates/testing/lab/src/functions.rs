@@ -2,6 +2,7 @@
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
+use policy::function::FieldSelection;
 use ports::{FunctionCall, FunctionFault, Functions};
 use serde_json::{Value, json};
 
@@ -14,8 +15,10 @@ pub(crate) struct RequiredHeader;
 impl Functions for RequiredHeader {
     fn call(&self, call: FunctionCall) -> BoxFuture<'static, Result<String, FunctionFault>> {
         let mut request: Value = serde_json::from_str(&call.request).unwrap();
-        for (name, table) in ["headers", "cookies"].into_iter().zip(call.tables.unwrap()) {
-            request[name] = serde_json::from_str(&table).unwrap();
+        for (name, table) in
+            [("headers", FieldSelection::Headers), ("cookies", FieldSelection::Cookies)]
+        {
+            request[name] = serde_json::from_str(&call.fields.to_text(&table).unwrap()).unwrap();
         }
         let uri = request["uri"].as_str().unwrap();
         let headers = &request["headers"];

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use control::functions::{Function, Values};
 use futures_util::future::BoxFuture;
-use policy::function::Flaw;
+use policy::function::{Flaw, RequestFields};
 
 /// A call of a site's function.
 #[derive(Clone, Debug)]
@@ -18,8 +18,8 @@ pub struct FunctionCall {
     pub event: String,
     /// Its request without headers and cookies, as JSON; empty if `event` is whole.
     pub request: String,
-    /// Those two, as JSON. They are only read if the function looks at them.
-    pub tables: Option<[String; 2]>,
+    /// Those two, unless `event` is whole.
+    pub fields: RequestFields,
     /// Its response, as JSON; empty if `event` is whole, or if there is none yet.
     pub response: String,
     /// The query of the request as it was sent; none without a `?`.

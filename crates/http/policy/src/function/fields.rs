@@ -6,10 +6,14 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use crate::function::Flaw;
 use crate::function::table::{One, Table};
 
-/// Adds the `headers` that a function sees to `table`, without the `cookies`.
-pub(super) fn show(headers: &HeaderMap, cookies: &HeaderName, table: &mut Table) {
+/// Adds the wanted `headers` to `table`, unless functions do not see them.
+pub(super) fn show(
+    headers: &HeaderMap,
+    is_wanted: &dyn Fn(&HeaderName) -> bool,
+    table: &mut Table,
+) {
     for (name, value) in headers {
-        if name != cookies && !is_hidden(name.as_str()) {
+        if is_wanted(name) && !is_hidden(name.as_str()) {
             table.add(name.as_str(), text(value));
         }
     }

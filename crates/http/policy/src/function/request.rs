@@ -1,14 +1,13 @@
 //! Requests as functions see them.
 
-use http::header::{COOKIE, HOST};
+use http::header::COOKIE;
 use http::{HeaderMap, HeaderValue, Method};
 use model::Path;
 use serde::{Deserialize, Serialize};
 
-use crate::cookies;
 use crate::function::querystring::QueryString;
-use crate::function::table::{One, Table};
-use crate::function::{Flaw, fields};
+use crate::function::table::Table;
+use crate::function::{Flaw, RequestFields, fields};
 
 /// Fields that a function may not change.
 const READ_ONLY: [&str; 4] = ["host", "content-length", "transfer-encoding", "via"];
@@ -22,19 +21,21 @@ pub struct FunctionRequest {
     uri: String,
     #[serde(default)]
     querystring: QueryString,
-    #[serde(default)]
+    #[serde(default, skip_serializing)]
     headers: Table,
-    #[serde(default)]
+    #[serde(default, skip_serializing)]
     cookies: Table,
     #[serde(skip)]
-    pub(super) unread: Unread,
+    pub(super) partial: Partial,
 }
 
-/// The parts of a returned request that its function has not looked at. They stay as they were.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-pub(super) struct Unread {
-    headers: bool,
-    cookies: bool,
+/// For each table of a returned request that is not whole, the names that the function has looked
+/// at. All others stay as they were.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(super) struct Partial {
+    headers: Option<Vec<String>>,
+    /// Cookies are read all at once, or not at all.
+    cookies: Option<[String; 0]>,
 }
 
 /// What a function has made of a request.
@@ -47,41 +48,40 @@ pub struct AskedNow {
 }
 
 impl FunctionRequest {
-    /// The request for `path` at `host`.
-    pub fn of(method: &Method, host: &str, path: &Path, headers: &HeaderMap) -> FunctionRequest {
-        let mut request = FunctionRequest {
+    /// The request for `path`. Its headers and cookies are apart, in [`RequestFields`].
+    pub fn of(method: &Method, path: &Path) -> FunctionRequest {
+        FunctionRequest {
             method: method.as_str().to_owned(),
             uri: path.without_query().to_owned(),
             querystring: QueryString::parse(path.query().unwrap_or_default()),
             ..FunctionRequest::default()
-        };
-        request.headers.add(HOST.as_str(), One { value: host.to_owned(), attributes: None });
-        fields::show(headers, &COOKIE, &mut request.headers);
-        for cookie in cookies::all(headers) {
-            let value = cookie.value.strip_prefix(b"=").unwrap_or_default();
-            let value = String::from_utf8_lossy(value).into_owned();
-            let name = String::from_utf8_lossy(cookie.name);
-            request.cookies.add(&name, One { value, attributes: None });
         }
-        request
     }
 
-    /// As JSON: the request without its headers and cookies, and each of these.
-    pub fn to_texts(&self) -> [String; 3] {
-        #[derive(Serialize)]
-        struct Line<'a> {
-            method: &'a str,
-            uri: &'a str,
-            querystring: &'a QueryString,
-        }
-        let FunctionRequest { method, uri, querystring, headers, cookies, .. } = self;
-        let line = serde_json::to_string(&Line { method, uri, querystring });
-        [line, serde_json::to_string(headers), serde_json::to_string(cookies)]
-            .map(|text| text.expect("texts in tables are JSON"))
+    /// As JSON, without headers and cookies.
+    pub fn to_text(&self) -> String {
+        serde_json::to_string(self).expect("texts in tables are JSON")
     }
 
-    /// What a function has made of this request, which was for `path` and had these `headers`.
+    /// What a function has made of this request, which was for `path` and had these `fields`.
     pub fn changed(
+        mut self,
+        now: &FunctionRequest,
+        path: &Path,
+        fields: &RequestFields,
+    ) -> Result<AskedNow, Flaw> {
+        let Partial { headers, cookies } = &now.partial;
+        let was_seen =
+            |name: &str| headers.as_ref().is_none_or(|all| all.iter().any(|it| it == name));
+        self.headers = fields.header_table(&was_seen);
+        if cookies.is_none() {
+            self.cookies = fields.cookie_table();
+        }
+        self.compare(now, path, &fields.headers)
+    }
+
+    /// The same for a request that has the tables which the function has seen.
+    pub(super) fn compare(
         &self,
         now: &FunctionRequest,
         path: &Path,
@@ -110,11 +110,8 @@ impl FunctionRequest {
     }
 
     fn headers(&self, now: &FunctionRequest, headers: &HeaderMap) -> Result<HeaderMap, Flaw> {
-        let mut next = match now.unread.headers {
-            true => headers.clone(),
-            false => fields::changed(headers, (&self.headers, &now.headers), &READ_ONLY)?,
-        };
-        if !now.unread.cookies && now.cookies != self.cookies {
+        let mut next = fields::changed(headers, (&self.headers, &now.headers), &READ_ONLY)?;
+        if now.cookies != self.cookies {
             next.remove(COOKIE);
             let pairs = now.cookies.values(&self.cookies);
             let pairs: Vec<_> = pairs.map(|(name, one)| format!("{name}={}", one.value)).collect();

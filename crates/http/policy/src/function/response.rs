@@ -65,7 +65,7 @@ impl FunctionResponse {
             status_description: status.canonical_reason().map(str::to_owned),
             ..FunctionResponse::default()
         };
-        fields::show(headers, &SET_COOKIE, &mut response.headers);
+        fields::show(headers, &|name| name != SET_COOKIE, &mut response.headers);
         for cookie in headers.get_all(SET_COOKIE) {
             let One { value, .. } = fields::text(cookie);
             let (pair, attributes) = value.split_once(';').unwrap_or((&value, ""));

@@ -13,28 +13,47 @@ fn headers() -> HeaderMap {
 }
 
 fn request() -> FunctionRequest {
-    FunctionRequest::of(&Method::GET, "a.example", &Path::parse(TARGET).unwrap(), &headers())
+    FunctionRequest::of(&Method::GET, &Path::parse(TARGET).unwrap())
+}
+
+fn sent(headers: HeaderMap) -> RequestFields {
+    RequestFields { host: "a.example".into(), headers: headers.into() }
+}
+
+/// All that a function can see of `request`.
+fn whole(request: &FunctionRequest, fields: &RequestFields) -> Value {
+    let mut whole = serde_json::to_value(request).unwrap();
+    for (name, table) in
+        [("headers", FieldSelection::Headers), ("cookies", FieldSelection::Cookies)]
+    {
+        whole[name] = serde_json::from_str(&fields.to_text(&table).unwrap()).unwrap();
+    }
+    whole
 }
 
 /// What a function makes of the request that returns it with some `changes`.
 fn after(changes: &[(&str, Value)]) -> Result<AskedNow, Flaw> {
-    let mut given = serde_json::to_value(request()).unwrap();
+    let mut given = whole(&request(), &sent(headers()));
     for (place, value) in changes {
         *given.pointer_mut(place).unwrap() = value.clone();
     }
     let result = json!({ "request": given }).to_string();
     let (Returned::Request(now), _) = returned(&result)? else { panic!("{result}") };
-    request().changed(&now, &Path::parse(TARGET).unwrap(), &headers())
+    request().changed(&now, &Path::parse(TARGET).unwrap(), &sent(headers()))
 }
 
 #[test]
-fn unread_tables_stay_and_missing_ones_are_emptied() {
-    for (has_headers, has_cookies) in [(true, true), (true, false), (false, true), (false, false)] {
-        let unread = json!({ "headers": has_headers, "cookies": has_cookies });
-        let result = json!({ "unread": unread, "request": { "uri": "/b" } }).to_string();
+fn unread_fields_stay_and_missing_ones_are_removed() {
+    for (partial, has_accept, has_cookies) in [
+        (json!({ "headers": [], "cookies": [] }), true, true),
+        (json!({ "headers": ["a"] }), true, false),
+        (json!({ "headers": ["accept"], "cookies": [] }), false, true),
+        (json!({}), false, false),
+    ] {
+        let result = json!({ "partial": partial, "request": { "uri": "/b" } }).to_string();
         let (Returned::Request(now), _) = returned(&result).unwrap() else { panic!("{result}") };
-        let now = request().changed(&now, &Path::parse(TARGET).unwrap(), &headers()).unwrap();
-        assert_eq!(now.headers.contains_key("accept"), has_headers, "{result}");
+        let now = request().changed(&now, &Path::parse(TARGET).unwrap(), &sent(headers())).unwrap();
+        assert_eq!(now.headers.contains_key("accept"), has_accept, "{result}");
         assert_eq!(now.headers.contains_key("cookie"), has_cookies, "{result}");
     }
 }
@@ -49,7 +68,7 @@ fn an_event_is_cloudfronts() {
     };
     let event = event(&occasion, "192.0.2.1".into());
     let mut found: Value = serde_json::from_str(&event).unwrap();
-    found["request"] = serde_json::to_value(request()).unwrap();
+    found["request"] = whole(&request(), &sent(headers()));
     let several = |one: &str, other: &str| {
         let all = [one, other].map(|one| json!({ "value": one }));
         json!({ "value": one, "multiValue": all })
@@ -118,7 +137,7 @@ fn a_request_is_changed_as_cloudfront_does() {
 }
 
 /// `seen` with one value replaced, read as the result of a function.
-fn edited<T: Serialize + for<'de> Deserialize<'de>>(seen: &T, place: &str, value: &str) -> T {
+fn edited<T: for<'de> Deserialize<'de>>(seen: &impl Serialize, place: &str, value: &str) -> T {
     let mut now = serde_json::to_value(seen).unwrap();
     *now.pointer_mut(place).unwrap() = json!(value);
     serde_json::from_value(now).unwrap()
@@ -126,8 +145,9 @@ fn edited<T: Serialize + for<'de> Deserialize<'de>>(seen: &T, place: &str, value
 
 #[test]
 fn a_changed_value_replaces_only_the_first_of_several() {
-    let (path, sent) = (Path::parse("/?a=1&a=2&b=&c").unwrap(), fields("a:1|a:2|cookie:c=1; c=2"));
-    let seen = FunctionRequest::of(&Method::GET, "a.example", &path, &sent);
+    let path = Path::parse("/?a=1&a=2&b=&c").unwrap();
+    let sent = sent(fields("a:1|a:2|cookie:c=1; c=2"));
+    let seen = FunctionRequest::of(&Method::GET, &path);
     for (place, query, headers) in [
         ("/querystring/a/value", "/?a=x&a=2&b=&c", "a:1|a:2|cookie:c=1; c=2"),
         ("/headers/a/value", path.as_str(), "a:x|a:2|cookie:c=1; c=2"),
@@ -135,7 +155,8 @@ fn a_changed_value_replaces_only_the_first_of_several() {
         ("/cookies/c/value", path.as_str(), "a:1|a:2|cookie:c=x; c=2"),
         ("/cookies/c/multiValue/1/value", path.as_str(), "a:1|a:2|cookie:c=1; c=x"),
     ] {
-        let now = seen.changed(&edited(&seen, place, "x"), &path, &sent).unwrap();
+        let now = edited(&whole(&seen, &sent), place, "x");
+        let now = seen.clone().changed(&now, &path, &sent).unwrap();
         assert_eq!((now.path.as_str(), now.headers), (query, fields(headers)), "{place}");
     }
     let sent = fields("set-cookie:c=1; Path=/a|set-cookie:c=2; Path=/b");

@@ -7,6 +7,7 @@ use machine::{Machine, microseconds};
 use manage::view::{FunctionTrial, FunctionTried};
 use model::LogPosition;
 use model::limits::functions::TIME_ALLOWANCE;
+use policy::function::RequestFields;
 use ports::FunctionCall;
 use serde_json::Value;
 
@@ -23,8 +24,8 @@ pub fn run(trial: FunctionTrial, values: Option<Arc<Values>>) -> FunctionTried {
     let (query, event) = (raw_query(&event), event.to_string());
     let [request, response] = <[String; 2]>::default();
     let date = Machine.since_1970();
-    let call =
-        FunctionCall { function, values, event, request, tables: None, response, query, date };
+    let fields = RequestFields::default();
+    let call = FunctionCall { function, values, event, request, fields, response, query, date };
     let (done, memory_bytes) = functions::run_once(&call);
     let (output, error) = match done.result {
         Err(failure) => (None, Some(failure.to_string())),
