@@ -14,8 +14,8 @@ use crate::name::Invalid;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ViewerCertificate {
-    /// `auto` orders a certificate for each alias by ACME, and `imported` requires an imported one.
-    /// By default, aliases are served with whatever certificates there are.
+    /// `auto` orders a certificate for each domain by ACME, and `imported` requires an imported one.
+    /// By default, domains are served with whatever certificates there are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<CertificateChoice>,
     /// The oldest protocol version and the ciphers that viewers may use.
