@@ -54,7 +54,7 @@ pub use outgoing::{Outgoing, passage};
 pub(crate) use outgoing::{via, via_text};
 pub use response::Changes;
 pub(crate) use unsent::was_not_sent;
-pub(crate) use ways::{group_of, names_shields};
+pub(crate) use ways::names_shields;
 
 /// What a fill has of the response already.
 #[derive(Clone, Copy)]

@@ -96,9 +96,6 @@ impl<'a> FillTask<'a> {
         if matches!(self.source, Some(FillSource::Server(rules)) if rules.is_of_site) {
             self.decide_sharing(&mut answer).await;
         }
-        if answer.head.status.is_success() {
-            self.note_privacy(answer.privacy);
-        }
         if answer.head.status == StatusCode::NOT_MODIFIED {
             return self.classify_not_modified(answer);
         }

@@ -5,10 +5,9 @@
 
 use std::sync::Arc;
 
-use model::limits::{HIT_FOR_MISS, RESUMED_SLICES_MIN};
+use model::limits::RESUMED_SLICES_MIN;
 use model::{CacheKey, NodeName};
 use ports::{CachedResponse, Entry};
-use wire::exchange::Privacy;
 use wire::transfer::Filter;
 
 use super::sources::FillSource;
@@ -18,13 +17,8 @@ use crate::cache::gate::Judge;
 use crate::cache::{keep, lookup, slices};
 use crate::cache_request::{CacheBypass, Purpose};
 use crate::manifest::Manifest;
-use crate::origin;
 use crate::route::Route;
 use crate::transfer::search::{Fallback, Search};
-
-/// After so many private responses, the misses of a group of paths no longer search. The first one
-/// that is cacheable then costs an origin request, so there is at most one more for so many.
-const PRIVATE_IN_A_ROW_MAX: u16 = 256;
 
 impl FillTask<'_> {
     /// The previous owners, if they are the next source. An owner asks them before it turns to the
@@ -45,34 +39,17 @@ impl FillTask<'_> {
         if self.stale().and_then(|it| it.copy()).is_some_and(|it| !self.may_be_fresher(it)) {
             return None;
         }
-        let FillTask { world, request, .. } = *self;
         let keys = self.wanted_keys();
         // The next peer looks into its cache in any case.
         let next_peer = self.sources.route.as_ref().and_then(Route::next_peer);
-        let except = [self.peer_without_copy(), next_peer];
-        let search = Search::plan(world, request, &keys, fallback, &except)?;
-        if self.is_object() {
-            let group = origin::group_of(&request.resolved.requested_url.path).to_le_bytes();
-            let group = CacheKey::of(&[request.site().as_str().as_bytes(), &group]);
-            self.sources.path_group = Some(group);
-            let private = world.fills.marks.private_paths.get(group, world.host.now());
-            if private == Some(PRIVATE_IN_A_ROW_MAX) && self.stale().is_none() {
-                return None;
-            }
-        }
-        Some(FillSource::PreviousOwners(search))
-    }
-
-    /// Counts a private response for its group of paths. Any other ends the count.
-    pub(super) fn note_privacy(&self, privacy: Privacy) {
-        let Some(group) = self.sources.path_group else { return };
-        let marks = &self.world.fills.marks.private_paths;
-        if privacy != Privacy::Private {
-            return marks.clear(group);
-        }
-        marks.update(group, self.world.host.now(), HIT_FOR_MISS, |count| {
-            Some(count.map_or(1, |it| PRIVATE_IN_A_ROW_MAX.min(it + 1)))
-        });
+        Search::plan(
+            self.world,
+            self.request,
+            &keys,
+            fallback,
+            &[self.peer_without_copy(), next_peer],
+        )
+        .map(FillSource::PreviousOwners)
     }
 
     /// The peer that has asked for all of this object without validators, and so has no copy.
@@ -115,7 +92,6 @@ impl FillTask<'_> {
         let filter = if self.stale().is_some() { Filter::Fresh } else { Filter::Any };
         let keys = self.wanted_keys();
         let (key, entry) = search.find(world, &keys, filter).await?;
-        self.note_privacy(Privacy::Shared);
         let replaced = &world.fills.marks.replaced;
         if Manifest::of(key, &entry).is_some_and(|it| replaced.has(it.version(), world.host.now()))
         {

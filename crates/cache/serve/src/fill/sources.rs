@@ -61,8 +61,6 @@ pub(crate) struct Sources {
     local: Option<FillSource>,
     /// Whether the previous owners have had their turn, which [`super::previous`] decides.
     pub(super) has_searched: bool,
-    /// The key in [`Marks::private_paths`](crate::world::marks::Marks), if there were any to ask.
-    pub(super) path_group: Option<CacheKey>,
     has_restarted: bool,
 }
 

@@ -115,7 +115,7 @@ fn lacks_key(world: &World, origin: &Origin) -> bool {
 }
 
 /// The hash of the first segment and the extension of `path`. Files at the top only differ by the latter.
-pub(crate) fn group_of(path: &Path) -> u64 {
+fn group_of(path: &Path) -> u64 {
     let extension = extension(path);
     let first = path.without_query().split_inclusive('/').nth(1);
     let first = first.filter(|it| it.ends_with('/') || extension.is_none());

@@ -16,8 +16,6 @@ use table::MarkTable;
 pub(crate) struct Marks {
     /// The keys whose responses cannot be shared.
     pub(crate) uncacheable: MarkTable<(CacheKey, Credentials), Uncacheable>,
-    /// The groups of paths for which previous owners are asked, and their private responses in a row.
-    pub(crate) private_paths: MarkTable<CacheKey, u16>,
     /// The resources that the origin does not serve in slices.
     pub(crate) unsliceable: MarkTable<CacheKey>,
     /// The versions of large objects that the origin has replaced. Other nodes may still have them.

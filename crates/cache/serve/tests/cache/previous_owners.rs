@@ -240,19 +240,6 @@ fn searches_end_without_hits_and_begin_again_when_an_owner_changes() {
 }
 
 #[test]
-fn paths_that_are_always_private_do_not_search() {
-    let lab = Lab::of(&["e1 eu edge", "n1 eu regional,shield", "n2 eu regional,shield"]);
-    let count = |name: &str, misses| {
-        (0..misses).filter(|it| searches(&lab, &format!("/{name}/{it}"))).count()
-    };
-    lab.origin.otherwise(|_| Reply::new("cache-control:private", "one"));
-    assert_eq!(count("api", 1_000), 2 * 256);
-    assert_eq!(count("other", 100), 100);
-    lab.origin.otherwise(|_| Reply::new(FRESH, "one"));
-    assert_eq!(count("api/public", 100), 100 - 2);
-}
-
-#[test]
 fn drained_node_fetches_nothing_and_stays_a_source() {
     let lab = lab();
     let get = |edge, count| (0..count).for_each(|it| drop(lab.get(edge, &format!("/{it}"))));
