@@ -264,7 +264,9 @@ impl Version {
     /// The same while the folder's path leads to `root`. Fails instead of blocking.
     fn cached(files: &Files, root: &Root) -> io::Result<Version> {
         let [redirects, headers] = SETTINGS_FILES.map(|name| root.cached_stamp(name));
-        Ok(Version { root: cached_id(&files.root)?, settings: [redirects?, headers?] })
+        // These fail first if the root is not local.
+        let settings = [redirects?, headers?];
+        Ok(Version { root: cached_id(&files.root)?, settings })
     }
 
     fn headers(&self) -> Option<Stamp> {

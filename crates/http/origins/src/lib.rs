@@ -184,6 +184,7 @@ impl Origins for Outbound {
         origin: &Origin,
         mut request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
+        // A folder needs no signature, and an answer that is known at once no connection.
         if let Some(relay) = &self.pool.ways.relay
             && let Some(answer) = relay.revalidate(origin, &mut request)
         {
