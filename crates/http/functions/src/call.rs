@@ -1,7 +1,6 @@
 //! What became of a call.
 
 use std::fmt;
-use std::sync::Arc;
 use std::time::Duration;
 
 use policy::function::FieldSelection;
@@ -25,7 +24,7 @@ pub(crate) enum Needs {
     /// Nothing.
     Nothing,
     /// The request, with these of its headers and cookies.
-    Request(Arc<[FieldSelection]>),
+    Request(Vec<FieldSelection>),
     /// The call: its time, its viewer, chance, or a store. Or it has failed.
     Call,
 }
@@ -35,7 +34,7 @@ impl Needs {
     pub(crate) fn of(said: &str, fields: Vec<FieldSelection>) -> Needs {
         match said.as_bytes().first() {
             Some(b'0') => Needs::Nothing,
-            Some(b'1') => Needs::Request(fields.into()),
+            Some(b'1') => Needs::Request(fields),
             Some(_) | None => Needs::Call,
         }
     }

@@ -244,19 +244,24 @@
     loaded.set(name, module);
   };
 
-  // The parts of an event are proxies, whose targets are filled when the function looks: headers one
-  // by one, the others whole. A part is the handler of its proxy. Until it is whole, it has the
-  // `names` that were looked at.
+  // What belongs to the present call.
+  let eventText, requestText, rawQuery;
+  // The parts of its event that it has read or replaced, and how often it has read something new.
+  let known;
   let reads = 0;
-  // Those of the present call, by key. A part that held its proxy would only be freed by the collector.
-  let parts, proxies;
+  // Its `request.headers` is a `proxy`, whose `target` gets each header when the function looks at it.
+  // Until the target is whole, `names` has those that were looked at. This is the proxy's handler too.
+  let headers;
+  // It is apart from its handler, or only the collector could free them.
+  let proxy;
+
   const put = (target, name, value) => {
     if (name === '__proto__') defineProperty(target, name, { value, ...WRITABLE });
     else target[name] = value;
   };
-  const fill = (part) => {
-    const { target, names } = part;
-    const all = part.read(part.key);
+  const fill = () => {
+    const { target, names } = headers;
+    const all = parse(native.headers());
     // What the function has already got or set moves to its place.
     const own = Object.getOwnPropertyDescriptors(target);
     const move = (name) =>
@@ -266,69 +271,81 @@
       else if (Object.hasOwn(own, name)) move(name);
     }
     for (const name of names) if (Object.hasOwn(own, name) && !Object.hasOwn(all, name)) move(name);
-    part.names = undefined;
-    Object.setPrototypeOf(part, null);
+    headers.names = undefined;
+    Object.setPrototypeOf(headers, null);
   };
-  const touch = (part, name) => {
-    if (part.names.includes(name)) return;
+  const touch = (name) => {
+    if (headers.names.includes(name)) return;
     reads++;
-    needs |= part.need;
-    const isHeader = part.key === 'headers' && typeof name === 'string'
-      && name === name.toLowerCase() && name.isWellFormed();
-    if (!isHeader) return fill(part);
+    needs |= REQUEST;
+    const isName = typeof name === 'string' && name === name.toLowerCase() && name.isWellFormed();
+    if (!isName) return fill();
     const entry = native.header(name);
-    if (entry) put(part.target, name, parse(entry));
-    part.names.push(name);
+    if (entry) put(headers.target, name, parse(entry));
+    headers.names.push(name);
   };
   const TRAPS = {
     __proto__: null,
     set(target, name, value, receiver) {
-      touch(this, name);
-      return Reflect.set(target, name, value, receiver === proxies[this.key] ? target : receiver);
+      touch(name);
+      return Reflect.set(target, name, value, receiver === proxy ? target : receiver);
     },
   };
   for (const trap of ['get', 'has', 'deleteProperty', 'defineProperty', 'getOwnPropertyDescriptor',
-    'ownKeys', 'preventExtensions']) {
+    'ownKeys', 'preventExtensions', 'setPrototypeOf']) {
     const forward = Reflect[trap];
-    TRAPS[trap] = function (target, name, third) {
-      touch(this, name);
+    TRAPS[trap] = (target, name, third) => {
+      touch(name);
       return forward(target, name, third);
     };
   }
-  const lazy = (key, need, read, target = {}) => {
-    parts[key] = { __proto__: TRAPS, key, need, read, target, names: [] };
-    return proxies[key] = new Proxy(target, parts[key]);
-  };
 
-  // What belongs to the present call.
-  let eventText, requestText, rawQuery;
+  // The property for a part of the event that is only read if the function looks at it.
+  const later = (name, need, read) => ({
+    configurable: true,
+    enumerable: true,
+    get: freeze(() => {
+      if (name in known) return known[name];
+      reads++;
+      needs |= need;
+      return known[name] = read();
+    }),
+    set: freeze((changed) => { known[name] = changed; }),
+  });
   const RAW_QUERY = { value: freeze(() => rawQuery) };
-  const withQuery = (request) => request && defineProperty(request, 'rawQueryString', RAW_QUERY);
-  const readEvent = (key) => Object(parse(eventText)[key]);
-  const readTable = (key) => parse(native[key]());
+  const COOKIES = later('cookies', REQUEST, () => parse(native.cookies()));
   const readRequest = () => {
     const request = parse(requestText);
-    request.headers = lazy('headers', REQUEST, readTable);
-    request.cookies = lazy('cookies', REQUEST, readTable);
-    return request;
+    headers = { __proto__: TRAPS, target: {}, names: [] };
+    request.headers = proxy = new Proxy(headers.target, headers);
+    defineProperty(request, 'cookies', COOKIES);
+    return defineProperty(request, 'rawQueryString', RAW_QUERY);
   };
+  const [CONTEXT, VIEWER] =
+    ['context', 'viewer'].map((name) => later(name, CALL, () => parse(eventText)[name]));
+  const LATE_REQUEST = later('request', REQUEST, readRequest);
 
-  // Replaces a proxy in `request` by its target, which can be written without making it whole.
-  const unwrap = (request, key) => request[key] === proxies[key]
-    && Reflect.defineProperty(request, key, { value: parts[key].target }) ? parts[key] : undefined;
+  // Leaves out the headers and cookies that the function has not looked at, and says which those are.
+  const writtenRequest = (request) => {
+    const isPartial = request.headers === proxy
+      && Reflect.defineProperty(request, 'headers', { value: headers.target });
+    const mayHideCookies = getOwnPropertyDescriptor(request, 'cookies')?.get === COOKIES.get;
+    for (;;) {
+      const readsBefore = reads;
+      const enumerable = 'cookies' in known;
+      const cookies = mayHideCookies
+        && Reflect.defineProperty(request, 'cookies', { enumerable }) && !enumerable;
+      const unread = { headersExcept: isPartial ? headers.names : undefined, cookies };
+      const text = stringify({ unread, request, origin });
+      // The request may have them at a second place, where writing it has read them.
+      if (reads === readsBefore) return text;
+    }
+  };
   const written = (output) => {
     if (output === null || typeof output !== 'object') return stringify({ output });
     if ('statusCode' in output) return stringify({ response: output });
-    if (!parts.headers || 'toJSON' in output) return stringify({ request: output, origin });
-    const headers = unwrap(output, 'headers');
-    const cookies = unwrap(output, 'cookies');
-    for (;;) {
-      const readsBefore = reads;
-      const partial = { headers: headers?.names, cookies: cookies?.names };
-      const text = stringify({ partial, request: output, origin });
-      // The output may have a part at a second place, where writing it has filled it.
-      if (reads === readsBefore) return text;
-    }
+    if (!headers || 'toJSON' in output) return stringify({ request: output, origin });
+    return writtenRequest(output);
   };
   // The needs are the first character of the result.
   const said = (output) => {
@@ -339,9 +356,8 @@
   const start = (code, date) => {
     time = date;
     needs = 0;
-    origin = byteStrings = undefined;
-    parts = {};
-    proxies = {};
+    known = { __proto__: null };
+    origin = byteStrings = headers = proxy = undefined;
     const handler = code(importFrom);
     if (typeof handler === 'function') return handler;
     throw new TypeError('there is no handler: define `function handler(event)` at the top level');
@@ -351,19 +367,19 @@
     requestText = request;
     rawQuery = query;
     const handler = start(code, date);
-    let given;
+    let given = { version: '1.0' };
     if (request === '') {
       given = parse(event);
-      withQuery(given.request);
+      if (given.request) defineProperty(given.request, 'rawQueryString', RAW_QUERY);
     } else {
-      given = {
-        version: '1.0',
-        context: lazy('context', CALL, readEvent),
-        viewer: lazy('viewer', CALL, readEvent),
-        request: response === '' ? withQuery(readRequest())
-          : lazy('request', REQUEST, readRequest, withQuery({})),
-      };
-      if (response !== '') given.response = parse(response);
+      defineProperty(given, 'context', CONTEXT);
+      defineProperty(given, 'viewer', VIEWER);
+      if (response === '') {
+        given.request = readRequest();
+      } else {
+        defineProperty(given, 'request', LATE_REQUEST);
+        given.response = parse(response);
+      }
     }
     const output = handler(given);
     return output instanceof Promise ? output.then(said) : said(output);

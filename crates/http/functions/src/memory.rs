@@ -20,6 +20,8 @@ use crate::call::{Done, Needs};
 const BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Bytes that a result needs besides its text.
 const ENTRY_BYTES: usize = 128;
+/// Of earlier calls for one URL. More are forgotten, since a viewer may choose the names.
+const SELECTIONS_MAX: usize = 64;
 
 /// Results that can only be the same again.
 #[derive(Default)]
@@ -36,7 +38,7 @@ struct Halves {
 #[derive(Clone)]
 enum Known {
     Result(Arc<str>),
-    /// The last call has looked at the request and these fields, so they belong to the key.
+    /// Calls have looked at the request and these fields, so they belong to the key.
     NeedsRequest(Arc<[FieldSelection]>),
 }
 
@@ -60,13 +62,12 @@ impl Memory {
         if call.request.is_empty() || done.needs == Needs::Call {
             return;
         }
-        let keep = |key, known| self.0.lock().keep(key, known);
         let mut key = key(call);
         if let Needs::Request(fields) = &done.needs {
-            keep(key, Known::NeedsRequest(fields.clone()));
-            key = key_with_request(key, call, fields);
+            let fields = self.0.lock().add_needs(key, fields);
+            key = key_with_request(key, call, &fields);
         }
-        keep(key, Known::Result(result.as_str().into()));
+        self.0.lock().keep(key, Known::Result(result.as_str().into()));
     }
 }
 
@@ -79,6 +80,19 @@ impl Halves {
         let known = self.old.remove(key)?;
         self.keep(*key, known.clone());
         Some(known)
+    }
+
+    /// Notes that a call for `key` has read `fields`. Returns them with those of earlier calls, which
+    /// may have taken other branches.
+    fn add_needs(&mut self, key: CacheKey, fields: &[FieldSelection]) -> Arc<[FieldSelection]> {
+        let earlier = match self.find(&key) {
+            Some(Known::NeedsRequest(earlier)) if earlier.len() <= SELECTIONS_MAX => earlier,
+            Some(Known::NeedsRequest(_) | Known::Result(_)) | None => Arc::default(),
+        };
+        let new = fields.iter().filter(|it| !earlier.contains(it));
+        let all = Arc::from_iter(earlier.iter().chain(new).cloned());
+        self.keep(key, Known::NeedsRequest(Arc::clone(&all)));
+        all
     }
 
     fn keep(&mut self, key: CacheKey, known: Known) {

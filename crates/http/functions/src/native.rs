@@ -10,6 +10,7 @@ use control::functions::Values;
 use model::limits::functions::{LINE_BYTES_MAX, LINES_MAX};
 use policy::function::{FieldSelection, RequestFields};
 use rquickjs::{ArrayBuffer, Ctx, Exception, Function, Object};
+use rustix::time::{ClockId, clock_gettime};
 
 use crate::digest;
 
@@ -113,8 +114,15 @@ pub(crate) fn native<'js>(ctx: &Ctx<'js>, host: &Rc<Host>) -> rquickjs::Result<O
 
 impl Host {
     fn read(&self, selection: FieldSelection) -> Option<String> {
+        let mut read = self.read.borrow_mut();
+        let is_table = !matches!(selection, FieldSelection::Header(_));
+        // Only the viewer decides how long it takes to convert a table, so the call has that time on top.
+        let began = (is_table && !read.contains(&selection)).then(used_time);
         let text = self.fields.borrow().as_ref()?.to_text(&selection);
-        self.read.borrow_mut().push(selection);
+        if let Some(began) = began {
+            self.ends.update(|ends| ends + used_time().saturating_sub(began));
+        }
+        read.push(selection);
         text
     }
 
@@ -127,4 +135,10 @@ impl Host {
             lines.push(format!("… more than {LINES_MAX} lines: the rest is not shown"));
         }
     }
+}
+
+/// The processor time that this thread has used.
+pub(crate) fn used_time() -> Duration {
+    let time = clock_gettime(ClockId::ThreadCPUTime);
+    Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs() as u32)
 }

@@ -9,11 +9,10 @@ use ports::FunctionCall;
 use rquickjs::context::EvalOptions;
 use rquickjs::promise::MaybePromise;
 use rquickjs::{CatchResultExt, CaughtError, Context, Ctx, Function, Object, Persistent, Runtime};
-use rustix::time::{ClockId, clock_gettime};
 
 use crate::call::{Done, Failure, Needs};
 use crate::imports::{self, IMPORT};
-use crate::native::{Host, Module, native};
+use crate::native::{Host, Module, native, used_time};
 
 const ENVIRONMENT: &str = include_str!("environment.js");
 /// CPU time to compile or validate code. Ample, so that a busy machine refuses no good code.
@@ -255,10 +254,4 @@ fn failure(error: &CaughtError<'_>) -> Failure {
         place.split(|one: char| !one.is_ascii_digit()).next()?.parse().ok()
     });
     Failure::Thrown { message: message.chars().take(LINE_BYTES_MAX).collect(), line }
-}
-
-/// The processor time that this thread has used.
-fn used_time() -> Duration {
-    let time = clock_gettime(ClockId::ThreadCPUTime);
-    Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs() as u32)
 }

@@ -123,7 +123,9 @@ fn a_request_is_there_when_a_function_looks() {
         let (request, response) = (r#"{"uri":"/a"}"#.to_owned(), response.to_owned());
         let call = FunctionCall { request, response, ..call(code, &json!({ "viewer": 1 })) };
         let (done, _) = run_once(&call);
-        let expected = format!(r#"{{"partial":{{}},"request":["/ab",{names}{rest}],"a=1&b=2"]}}"#);
+        let expected = format!(
+            r#"{{"unread":{{"cookies":false}},"request":["/ab",{names}{rest}],"a=1&b=2"]}}"#
+        );
         assert_eq!(done.result.unwrap(), expected);
     }
 }

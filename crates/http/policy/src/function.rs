@@ -83,7 +83,7 @@ struct Output {
     #[serde(default)]
     origin: Option<ChosenOrigin>,
     #[serde(default)]
-    partial: request::Partial,
+    unread: request::Unread,
 }
 
 /// The event for a function, as JSON, without request and response. Functions seldom look at the
@@ -99,8 +99,8 @@ pub fn returned(result: &str) -> Result<(Returned, Option<ChosenOrigin>), Flaw> 
         serde_json::from_str(result).map_err(|error| Flaw::Shape(error.to_string()))?;
     let returned = match output {
         Output { response: Some(response), .. } => Returned::Response(response),
-        Output { request: Some(mut request), partial, .. } => {
-            request.partial = partial;
+        Output { request: Some(mut request), unread, .. } => {
+            request.unread = unread;
             Returned::Request(request)
         }
         Output { .. } => return Err(Flaw::Shape("something else".into())),

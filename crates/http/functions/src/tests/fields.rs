@@ -75,10 +75,11 @@ fn a_function_cannot_tell_fields_from_plain_objects() {
         "delete h.b",
         "delete r.cookies.c",
         "delete r.headers",
-        "r.cookies = {}",
+        "Object.isFrozen(r) || (r.cookies = {})",
         "r.headers = { a: h.a }",
         "r.querystring = h",
-        "r.cookies = h",
+        "Object.isFrozen(r) || (r.cookies = h)",
+        "Object.setPrototypeOf(h, Object.freeze({ a: { value: 'x' } }))",
         "Object.freeze(h)",
         "Object.freeze(r)",
         "r.toJSON = () => ({ uri: '/b', cookies: {} })",
@@ -128,7 +129,7 @@ async fn a_result_is_remembered_for_the_viewers_who_agree_in_what_it_has_read() 
     ];
     for (body, known) in [
         ("r.uri += '/index.html'; return r", [1, 1, 1, 1]),
-        ("return { ...r }", [1, 1, 1, 1]),
+        ("return { ...r }", [1, 1, 0, 1]),
         ("r.uri += h.a.value; return r", [0, 1, 1, 1]),
         ("return h.a.value === '1' && h.b.value === '1' ? r : { statusCode: 401 }", [0, 0, 1, 1]),
         ("return 'e' in h ? { statusCode: 401 } : r", [1, 1, 1, 0]),
@@ -143,4 +144,15 @@ async fn a_result_is_remembered_for_the_viewers_who_agree_in_what_it_has_read() 
         let found = others.map(|lines| engine.remembers(&with_fields(body, lines)));
         assert_eq!(found, known.map(|it| it == 1), "{body}");
     }
+}
+
+#[tokio::test]
+async fn viewers_in_different_branches_do_not_displace_each_other() {
+    let engine = Engine::default();
+    let calls =
+        ["a:1", "b:1"].map(|it| with_fields("return h.a || h.b ? r : { statusCode: 401 }", it));
+    for call in calls.iter().chain(&calls) {
+        engine.call(call.clone()).await.unwrap();
+    }
+    assert!(calls.iter().all(|it| engine.remembers(it)));
 }

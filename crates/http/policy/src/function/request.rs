@@ -26,16 +26,16 @@ pub struct FunctionRequest {
     #[serde(default, skip_serializing)]
     cookies: Table,
     #[serde(skip)]
-    pub(super) partial: Partial,
+    pub(super) unread: Unread,
 }
 
-/// For each table of a returned request that is not whole, the names that the function has looked
-/// at. All others stay as they were.
+/// The parts of a returned request that its function has not looked at. They stay as they were.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub(super) struct Partial {
-    headers: Option<Vec<String>>,
-    /// Cookies are read all at once, or not at all.
-    cookies: Option<[String; 0]>,
+#[serde(rename_all = "camelCase")]
+pub(super) struct Unread {
+    /// All headers but these. Without it, the request has all its headers.
+    headers_except: Option<Vec<String>>,
+    cookies: bool,
 }
 
 /// What a function has made of a request.
@@ -70,11 +70,11 @@ impl FunctionRequest {
         path: &Path,
         fields: &RequestFields,
     ) -> Result<AskedNow, Flaw> {
-        let Partial { headers, cookies } = &now.partial;
+        let Unread { headers_except, cookies } = &now.unread;
         let was_seen =
-            |name: &str| headers.as_ref().is_none_or(|all| all.iter().any(|it| it == name));
+            |name: &str| headers_except.as_ref().is_none_or(|all| all.iter().any(|it| it == name));
         self.headers = fields.header_table(&was_seen);
-        if cookies.is_none() {
+        if !cookies {
             self.cookies = fields.cookie_table();
         }
         self.compare(now, path, &fields.headers)

@@ -44,13 +44,13 @@ fn after(changes: &[(&str, Value)]) -> Result<AskedNow, Flaw> {
 
 #[test]
 fn unread_fields_stay_and_missing_ones_are_removed() {
-    for (partial, has_accept, has_cookies) in [
-        (json!({ "headers": [], "cookies": [] }), true, true),
-        (json!({ "headers": ["a"] }), true, false),
-        (json!({ "headers": ["accept"], "cookies": [] }), false, true),
-        (json!({}), false, false),
+    for (unread, has_accept, has_cookies) in [
+        (json!({ "headersExcept": [], "cookies": true }), true, true),
+        (json!({ "headersExcept": ["a"], "cookies": false }), true, false),
+        (json!({ "headersExcept": ["accept"], "cookies": true }), false, true),
+        (json!({ "cookies": false }), false, false),
     ] {
-        let result = json!({ "partial": partial, "request": { "uri": "/b" } }).to_string();
+        let result = json!({ "unread": unread, "request": { "uri": "/b" } }).to_string();
         let (Returned::Request(now), _) = returned(&result).unwrap() else { panic!("{result}") };
         let now = request().changed(&now, &Path::parse(TARGET).unwrap(), &sent(headers())).unwrap();
         assert_eq!(now.headers.contains_key("accept"), has_accept, "{result}");
