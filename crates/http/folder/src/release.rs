@@ -263,9 +263,8 @@ impl Version {
 
     /// The same while the folder's path leads to `root`. Fails instead of blocking.
     fn cached(files: &Files, root: &Root) -> io::Result<Version> {
-        let [redirects, headers] = SETTINGS_FILES.map(|name| root.cached_stamp(name));
         // These fail first if the root is not local.
-        let settings = [redirects?, headers?];
+        let settings = [root.cached_stamp(0)?, root.cached_stamp(1)?];
         Ok(Version { root: cached_id(&files.root)?, settings })
     }
 

@@ -9,8 +9,8 @@ use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use parking_lot::Mutex;
@@ -31,6 +31,9 @@ pub(crate) struct Root {
     files: Arc<Files>,
     directory: File,
     is_local: bool,
+    /// They stay open, which saves two system calls. A file that is renamed, replaced or deleted gets
+    /// another stamp too.
+    settings_files: [OnceLock<File>; 2],
     pub(crate) id: FileId,
     /// Where it was opened, without links.
     pub(crate) path: PathBuf,
@@ -79,6 +82,7 @@ impl Root {
             files: files.clone(),
             id: FileId::of(&directory.metadata()?),
             is_local: access::is_local(&directory),
+            settings_files: Default::default(),
             directory,
             refusal: files.refusal(&path, &path),
             path,
@@ -110,12 +114,20 @@ impl Root {
         self.entry_for(Reader::Settings, Path::new(name), now)
     }
 
-    /// The stamp of one of the [`SETTINGS_FILES`], if it exists. Fails instead of blocking.
-    pub(crate) fn cached_stamp(&self, name: &str) -> io::Result<Option<Stamp>> {
-        match self.open_beneath(Path::new(name), Access::Cached) {
-            Err(Errno::NOENT) => Ok(None),
-            file => Ok(Some(Stamp::of(&file?.metadata()?))),
-        }
+    /// The stamp of the one of the [`SETTINGS_FILES`] at `index`, if it exists. Fails instead of blocking.
+    pub(crate) fn cached_stamp(&self, index: usize) -> io::Result<Option<Stamp>> {
+        let held = &self.settings_files[index];
+        let file = match held.get() {
+            Some(file) => file,
+            None => match self.open_beneath(Path::new(SETTINGS_FILES[index]), Access::Cached) {
+                Err(Errno::NOENT) => return Ok(None),
+                opened => {
+                    let file = opened?;
+                    held.get_or_init(|| file)
+                }
+            },
+        };
+        Ok(Some(Stamp::of(&file.metadata()?)))
     }
 
     /// Whether it has neither been deleted nor moved.

@@ -61,13 +61,15 @@ async fn nothing_is_confirmed_that_needs_the_disk_or_is_refused() {
 
 #[tokio::test]
 async fn no_change_is_missed() {
-    let changes: [fn(&Path) -> io::Result<()>; 9] = [
+    let changes: [fn(&Path) -> io::Result<()>; 11] = [
         |home| fs::write(home.join("www/docs/index.html"), "www/docs/other.html"),
         |home| fs::remove_file(home.join("www/docs/index.html")),
         |home| fs::rename(home.join("www/docs"), home.join("www/moved")),
         |home| fs::set_permissions(home.join("www/docs/index.html"), PermissionsExt::from_mode(0)),
         |home| fs::write(home.join("www/_headers"), "/docs/*\n  X-A: 2\n"),
         |home| fs::remove_file(home.join("www/_headers")),
+        |home| fs::rename(home.join("www/_headers"), home.join("www/_old")),
+        |home| fs::rename(home.join("www/about.html"), home.join("www/_headers")),
         |home| fs::write(home.join("www/_redirects"), "/docs/* /about 302!\n"),
         |home| fs::remove_file(home.join("current")),
         |home| {
