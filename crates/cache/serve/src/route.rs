@@ -104,14 +104,6 @@ impl Route {
         self.hops.clone().next() == Some(Hop::Origin)
     }
 
-    /// The peer that is asked next.
-    pub(crate) fn next_peer(&self) -> Option<&NodeName> {
-        match self.hops.clone().next()? {
-            Hop::Peer { seat, .. } => Some(&self.mesh.view.member(seat).name),
-            Hop::Origin => None,
-        }
-    }
-
     /// A route that only contains the origin.
     pub(crate) fn straight(world: &World, request: &CacheRequest) -> Route {
         let mut route = Route::plan(world, request);

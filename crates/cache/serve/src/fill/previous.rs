@@ -17,7 +17,6 @@ use crate::cache::gate::Judge;
 use crate::cache::{keep, lookup, slices};
 use crate::cache_request::{CacheBypass, Purpose};
 use crate::manifest::Manifest;
-use crate::route::Route;
 use crate::transfer::search::{Fallback, Search};
 
 impl FillTask<'_> {
@@ -40,16 +39,8 @@ impl FillTask<'_> {
             return None;
         }
         let keys = self.wanted_keys();
-        // The next peer looks into its cache in any case.
-        let next_peer = self.sources.route.as_ref().and_then(Route::next_peer);
-        Search::plan(
-            self.world,
-            self.request,
-            &keys,
-            fallback,
-            &[self.peer_without_copy(), next_peer],
-        )
-        .map(FillSource::PreviousOwners)
+        Search::plan(self.world, self.request, &keys, fallback, self.peer_without_copy())
+            .map(FillSource::PreviousOwners)
     }
 
     /// The peer that has asked for all of this object without validators, and so has no copy.

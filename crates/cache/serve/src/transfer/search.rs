@@ -47,13 +47,13 @@ pub(crate) struct Search {
 
 impl Search {
     /// The search for the entry of `request` under one of `keys`, if one is worth it. It leaves
-    /// out the nodes in `except`.
+    /// out the node `except`.
     pub(crate) fn plan(
         world: &World,
         request: &CacheRequest,
         keys: &[CacheKey],
         fallback: Fallback,
-        except: &[Option<&NodeName>],
+        except: Option<&NodeName>,
     ) -> Option<Search> {
         let mesh = world.members.mesh();
         if mesh.view.members().len() == 1 || !world.tiers.may_vote() {
@@ -87,7 +87,7 @@ impl Search {
                 &keys,
                 PEERS_MAX << usize::from(is_lost),
                 &|peer| {
-                    !except.contains(&Some(&peer.name))
+                    except != Some(&peer.name)
                         && (pays(peer) || is_far_shield(peer))
                         && !world.outliers.is_slow(&peer.name)
                         && !searches.backs_off_from(&peer.name, world.host.now())

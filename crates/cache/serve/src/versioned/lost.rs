@@ -154,7 +154,7 @@ impl VersionedFile<'_> {
         }
         keys.retain(|key| (*key == request.key) == fields.is_empty());
         let search =
-            may_search.then(|| Search::plan(world, request, &keys, Fallback::Nothing, &[]))??;
+            may_search.then(|| Search::plan(world, request, &keys, Fallback::Nothing, None))??;
         let found = search.find(world, &keys, Filter::Keepable).await;
         found.filter(|(key, entry)| !entry.is_object() || suits(key, entry))
     }

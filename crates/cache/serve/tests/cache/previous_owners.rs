@@ -84,20 +84,6 @@ fn shield_asks_its_regional_only_for_a_copy_that_it_revalidates() {
 }
 
 #[test]
-fn regional_does_not_search_at_the_shield_that_it_asks_next() {
-    let lab = Lab::of(&["e1 eu edge", "r1 eu regional", "n1 eu regional,shield"]);
-    lab.origin.otherwise(|seen| Reply::new(FRESH, "one").or_not_modified(seen));
-    let mut targets = (0..).map(|number| format!("/{number}"));
-    let target = targets.find(|it| lab.owner(Tier::Regional, it, 0) == "r1").unwrap();
-    lab.bury("r1");
-    lab.get("e1", &target);
-    lab.revive("r1");
-    lab.evict("e1", &target);
-    assert!(!searches(&lab, &target));
-    assert_eq!(lab.origin.count(), 1);
-}
-
-#[test]
 fn purge_that_either_end_knows_keeps_the_copy_from_moving() {
     for (end, is_committed) in [(0, true), (1, true), (0, false), (1, false)] {
         let lab = lab();
