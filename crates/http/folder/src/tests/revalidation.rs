@@ -65,7 +65,9 @@ async fn no_change_is_missed() {
         |home| fs::write(home.join("www/docs/index.html"), "www/docs/other.html"),
         |home| fs::remove_file(home.join("www/docs/index.html")),
         |home| fs::rename(home.join("www/docs"), home.join("www/moved")),
-        |home| fs::set_permissions(home.join("www/docs/index.html"), PermissionsExt::from_mode(0)),
+        |home| {
+            fs::set_permissions(home.join("www/docs/index.html"), PermissionsExt::from_mode(0o0))
+        },
         |home| fs::write(home.join("www/_headers"), "/docs/*\n  X-A: 2\n"),
         |home| fs::remove_file(home.join("www/_headers")),
         |home| fs::rename(home.join("www/_headers"), home.join("www/_old")),
