@@ -217,7 +217,7 @@ impl Shared {
             self.account(&call, &done);
             self.memory.keep(&call, &done);
             // Code that cannot be compiled never can.
-            let is_ready = |script: &Script| done.result.is_ok() || script.recover();
+            let is_ready = |script: &Script| script.prepare_after(&done);
             if script.as_ref().map_or(true, is_ready) {
                 scripts.truncate(READY_MAX - 1);
                 scripts.insert(0, (call.function, script));

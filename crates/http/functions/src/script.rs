@@ -110,10 +110,11 @@ impl Script {
         Ok(script)
     }
 
-    /// Makes the runtime ready for another call after one that failed, if that is possible.
-    pub(crate) fn recover(&self) -> bool {
+    /// Makes the runtime ready for another call, if that is possible. A job that is left would run in
+    /// that call, even if the last one has a result.
+    pub(crate) fn prepare_after(&self, last: &Done) -> bool {
         let is_ready = !self.runtime.is_job_pending();
-        if is_ready {
+        if is_ready && last.result.is_err() {
             self.runtime.run_gc();
         }
         is_ready

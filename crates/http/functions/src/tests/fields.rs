@@ -156,3 +156,27 @@ async fn viewers_in_different_branches_do_not_displace_each_other() {
     }
     assert!(calls.iter().all(|it| engine.remembers(it)));
 }
+
+#[test]
+fn jobs_behind_one_that_fails_do_not_run_in_the_next_call() {
+    let body = "const wait = async (turns) => { while (turns--) await 0; };
+        Date.now();
+        if (!h.a) return wait(20).then(() => r);
+        const own = r.cookies;
+        wait(9).then(() => { r.cookies = own; });
+        let fails = false;
+        class Failing extends Promise {
+            constructor(run) {
+                super((resolve, reject) => run(() => { if (fails) throw 1; resolve(); }, reject));
+            }
+        }
+        Failing.resolve().then(() => 0);
+        fails = true;
+        return r";
+    let first = with_fields(body, "a:1|cookie:c=first");
+    let second = FunctionCall { fields: with_fields(body, "cookie:c=2").fields, ..first.clone() };
+    let script = script(&first);
+    let done = script.run(&first);
+    assert!(done.result.is_ok());
+    assert!(!script.prepare_after(&done) || !script.run(&second).result.unwrap().contains("first"));
+}
