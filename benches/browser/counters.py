@@ -29,6 +29,8 @@ NAMED_ROWS = {row.name: row for row in [*ROWS, *SHOAL_ROWS]}
 CONNECTIONS = 4
 # Under callgrind.
 WARM_UP_REQUESTS = 40
+# Work that follows a node's first requests, such as creating its traffic history, is in no round.
+START_UP_SECONDS = 22
 PROFILED_REQUESTS = 200
 PROFILED_PAGES = 20
 # Longer than an edge waits before it commits the purges of viewers' writes.
@@ -113,7 +115,12 @@ def code_profiles(
             viewers.check_stored(row, server, origin)
             send = partial(viewers.send, row, server, origin)
             pair = equally_long(partial(send, PROFILED_REQUESTS + 1), partial(send, 1))
-            warm_up = partial(send, WARM_UP_REQUESTS)
+
+            def warm_up() -> None:
+                send(WARM_UP_REQUESTS)
+                time.sleep(START_UP_SECONDS)
+                send(WARM_UP_REQUESTS)
+
             _, busy, quiet = callgrind.count(server.pids[0], file, [warm_up, *pair])
         return callgrind.read_code(busy), callgrind.read_code(quiet)
 
