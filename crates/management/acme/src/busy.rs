@@ -34,6 +34,11 @@ pub(crate) struct Busy {
 }
 
 impl Busy {
+    /// A CA may refuse any nonce (RFC 8555 §6.5), and instant-acme tries only three.
+    pub(crate) fn of_bad_nonce(problem: &Problem) -> Option<Busy> {
+        is_of(problem, "badNonce").then(|| Busy { reason: said(problem), retry_after: None })
+    }
+
     fn is_brief(&self) -> bool {
         self.retry_after.is_some_and(|wait| wait <= BRIEF)
     }
@@ -118,8 +123,11 @@ mod tests {
     }
 
     #[test]
-    fn other_problems_are_left_to_the_library() {
-        screened(400, None, r#"{"type":"urn:ietf:params:acme:error:badNonce"}"#).unwrap();
+    fn a_bad_nonce_is_left_to_the_library_and_then_keeps_the_order() {
+        let body = r#"{"type":"urn:ietf:params:acme:error:badNonce"}"#;
+        screened(400, None, body).unwrap();
+        let error = OrderError::from(Error::Api(serde_json::from_str(body).unwrap()));
+        assert_eq!(error.verdict(), (Kind::Unready, None));
     }
 
     #[test]

@@ -69,7 +69,9 @@ pub(crate) enum OrderError {
 impl From<Error> for OrderError {
     fn from(error: Error) -> OrderError {
         match error {
-            Error::Api(problem) => OrderError::Refused(problem),
+            Error::Api(problem) => {
+                Busy::of_bad_nonce(&problem).map_or(OrderError::Refused(problem), OrderError::Busy)
+            }
             Error::Other(other) => match other.downcast() {
                 Ok(busy) => OrderError::Busy(*busy),
                 Err(other) => OrderError::Unreachable(causes(&*other)),

@@ -8,7 +8,7 @@ use std::time::Duration;
 use control::State;
 use control::acme::Change;
 use control::orders::next;
-use instant_acme::{Error, RevocationReason, RevocationRequest};
+use instant_acme::{RevocationReason, RevocationRequest};
 use rustls::pki_types::CertificateDer;
 
 use crate::Client;
@@ -45,14 +45,15 @@ async fn revoke_all(client: &Client, state: &State) -> Result<(), OrderError> {
     for (digest, leaf) in next::revocable(state) {
         let certificate = &CertificateDer::from(leaf);
         let reason = Some(RevocationReason::KeyCompromise);
-        match account.revoke(&RevocationRequest { certificate, reason }).await {
+        let request = RevocationRequest { certificate, reason };
+        match account.revoke(&request).await.map_err(OrderError::from) {
             Ok(()) => tracing::info!("the CA has revoked a certificate of a revoked edge"),
             // It does not know the certificate, or has revoked it already.
-            Err(Error::Api(problem)) => {
-                let reason = OrderError::Refused(problem).to_string();
+            Err(refused @ OrderError::Refused(_)) => {
+                let reason = refused.to_string();
                 tracing::error!(reason, "a certificate stays valid whose key may be known");
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(error),
         }
         client.log(Change::Revoked { certificate: *digest }).await?;
     }
