@@ -16,7 +16,6 @@ use std::time::SystemTime;
 use parking_lot::Mutex;
 use rustix::fs::{Mode, OFlags};
 use rustix::io::Errno;
-use tokio_util::either::Either;
 use walkdir::{DirEntry, WalkDir};
 
 use crate::access::{self, Access};
@@ -26,6 +25,13 @@ use crate::stamp::{FileId, Stamp, is_missing, metadata};
 
 /// Files that are known to be no node's data, with about 10 bytes each.
 const PUBLIC_MAX: usize = 100_000;
+
+/// Where a path leads.
+enum Place {
+    Open(File),
+    /// The real path, which is only opened if it may be served.
+    BehindLink(PathBuf),
+}
 
 pub(crate) struct Root {
     files: Arc<Files>,
@@ -204,17 +210,17 @@ impl Root {
     fn find(&self, reader: Reader, within: &Path, now: SystemTime) -> io::Result<Entry> {
         let access = reader.access();
         let place = match self.open_beneath(within, access) {
-            Ok(file) => Either::Left(file),
+            Ok(file) => Place::Open(file),
             Err(Errno::NOENT | Errno::NOTDIR) => return Ok(Entry::Missing),
             // Mostly a link. Linux before 5.6 lacks the call, and other errors come again.
             Err(_) => {
                 access.permit_blocking()?;
-                Either::Right(self.confirmed_path()?.join(within).canonicalize()?)
+                Place::BehindLink(self.confirmed_path()?.join(within).canonicalize()?)
             }
         };
         let (stat, real) = match &place {
-            Either::Left(file) => (file.metadata()?, None),
-            Either::Right(real) => (real.metadata()?, Some(real.as_path())),
+            Place::Open(file) => (file.metadata()?, None),
+            Place::BehindLink(real) => (real.metadata()?, Some(real.as_path())),
         };
         if let Some(refusal) = self.refusal(reader, within, real, &stat, now)? {
             return Ok(Entry::Refused(refusal));
@@ -222,8 +228,8 @@ impl Root {
         Ok(match place {
             _ if stat.is_dir() => Entry::Directory,
             _ if !stat.is_file() => Entry::Refused(Refusal::NoRegularFile),
-            Either::Left(file) => Entry::File(file, Stamp::of(&stat)),
-            Either::Right(real) => Entry::File(open_unchanged(&real, &stat)?, Stamp::of(&stat)),
+            Place::Open(file) => Entry::File(file, Stamp::of(&stat)),
+            Place::BehindLink(real) => Entry::File(open_unchanged(&real, &stat)?, Stamp::of(&stat)),
         })
     }
 
