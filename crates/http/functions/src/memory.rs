@@ -86,6 +86,9 @@ impl Halves {
     /// may have taken other branches.
     fn add_needs(&mut self, key: CacheKey, fields: &[FieldSelection]) -> Arc<[FieldSelection]> {
         let earlier = match self.find(&key) {
+            Some(Known::NeedsRequest(earlier)) if fields.iter().all(|it| earlier.contains(it)) => {
+                return earlier;
+            }
             Some(Known::NeedsRequest(earlier)) if earlier.len() <= SELECTIONS_MAX => earlier,
             Some(Known::NeedsRequest(_) | Known::Result(_)) | None => Arc::default(),
         };
