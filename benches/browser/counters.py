@@ -190,7 +190,7 @@ def post_syncs(build: Cache, origin: Origin) -> float:
                 time.sleep(COMMIT_SECONDS)
                 return len(re.findall(rf"({'|'.join(SYNC_CALLS)})\(", Path(log.name).read_text()))
 
-            time.sleep(SETTLE_SECONDS)
+            time.sleep(START_UP_SECONDS)
             before = total_after(5)
             return (total_after(requests) - before) / requests
 
