@@ -1,6 +1,7 @@
 //! The latency of misses at two healthy nodes, before and from 15 s after the third has become slow.
 //!
-//! Prints Markdown. `cargo test --workspace --bench slow_peers` runs it, for three minutes.
+//! Prints Markdown. `cargo bench -p shoal --bench slow_peers` runs it, for three minutes. The variable
+//! `SHOAL` may name another program.
 
 use std::path::Path;
 use std::time::Duration;
@@ -38,8 +39,8 @@ async fn measure(name: &str, link: Option<Shape>) -> Result<()> {
     origin.delay(ORIGIN_DELAY);
     let specs =
         ["node-1", "node-2", "node-3"].map(|it| Spec::new(it, "home", "edge,regional,shield"));
-    let program = Path::new(env!("CARGO_BIN_EXE_shoal"));
-    let mesh = LocalMesh::start_wired(directory.path(), program, &specs, &[]).await?;
+    let program = std::env::var("SHOAL").unwrap_or_else(|_| env!("CARGO_BIN_EXE_shoal").to_owned());
+    let mesh = LocalMesh::start_wired(directory.path(), Path::new(&program), &specs, &[]).await?;
     let put = Call {
         method: Method::PUT,
         headers: &[("content-type", "application/json")],
