@@ -147,11 +147,13 @@ async fn fast_clock_is_named_and_makes_no_page_stale() -> Result<()> {
     .await?;
     let manner = Manner { cache_control: "max-age=100".into(), ..Manner::default() };
     stage.origin.behave("/page", manner);
+    let mut statuses = Vec::new();
     for edge in stage.doors().repeat(2) {
         let answer = get(edge, "/page").await?;
+        statuses.push(answer.headers.get("cache-status").cloned());
         let date = httpdate::parse_http_date(answer.headers["date"].to_str()?)?;
         ensure!(date.elapsed().is_ok(), "the date is in the future");
     }
-    ensure!(stage.origin.requests("/page") == 1);
+    ensure!(stage.origin.requests("/page") == 1, "{statuses:?}");
     stage.end().await
 }
