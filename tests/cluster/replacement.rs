@@ -145,6 +145,13 @@ async fn fast_clock_is_named_and_makes_no_page_stale() -> Result<()> {
         Ok(())
     })
     .await?;
+    // It is named as soon as it has one peer, but only two outvote it.
+    eventually("it uses the time of the others", async || {
+        let answer = get(stage.mesh.node(&name("fast")).http, "/").await?;
+        let date = httpdate::parse_http_date(answer.headers["date"].to_str()?)?;
+        date.elapsed().context("the date is in the future")
+    })
+    .await?;
     let manner = Manner { cache_control: "max-age=100".into(), ..Manner::default() };
     stage.origin.behave("/page", manner);
     let mut statuses = Vec::new();
