@@ -41,7 +41,7 @@ pub enum Refusal {
     #[error("no site is called {0}")]
     NoSuchDistribution(DistributionName),
     /// Another distribution has this alias.
-    #[error("the domain {host} belongs to the site {holder}")]
+    #[error("the domain {host} belongs to the site {holder}: remove it there, or delete that site")]
     AliasTaken {
         /// The host.
         host: Host,
