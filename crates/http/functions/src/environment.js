@@ -203,11 +203,14 @@
   loaded.set('cloudfront', cf);
 
   const WRITABLE = { writable: true, enumerable: true, configurable: true };
+  // What only a getter leads to.
+  const hidden = [];
   // Objects may have properties of their own by names that their frozen prototypes have, too.
   const yielding = (prototype) => {
     for (const name of ownKeys(prototype)) {
       const { value, configurable } = getOwnPropertyDescriptor(prototype, name);
       if (value === undefined || !configurable) continue;
+      hidden.push(value);
       defineProperty(prototype, name, {
         get() { return value; },
         set(given) {
@@ -219,6 +222,13 @@
   };
   const errors = [Error, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
   for (const one of [Object, refuse, ...errors]) yielding(one.prototype);
+  // Their setters write into the engine, which freezing does not stop. Libraries set them.
+  for (const name of ['stackTraceLimit', 'prepareStackTrace']) {
+    const value = Error[name];
+    defineProperty(Error, name, { get() { return value; }, set() {} });
+  }
+  // It leads to `Iterator`, which is not among the globals.
+  delete getPrototypeOf(getPrototypeOf([].values())).constructor;
 
   const freezeAll = (...pending) => {
     while (pending.length) {
@@ -235,7 +245,7 @@
   };
   freezeAll(globalThis, importFrom, [][Symbol.iterator](), ''[Symbol.iterator](),
     new Map()[Symbol.iterator](), new Set()[Symbol.iterator](), 'a'.matchAll(/a/g),
-    ...kinds, kinds[2](), kinds[3]());
+    [].values().drop(0), ...kinds, kinds[2](), kinds[3](), ...hidden);
 
   const install = (name, define) => {
     const module = define(

@@ -1,4 +1,5 @@
 mod fields;
+mod isolation;
 mod node;
 mod runtime;
 mod samples;
