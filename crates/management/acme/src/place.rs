@@ -5,14 +5,13 @@ use control::State;
 use control::acme::{Challenge, Change, Order, Proof};
 use control::orders::next;
 use instant_acme::{
-    Account, AuthorizationStatus, CertificateIdentifier, ChallengeType, Error, Identifier, NewOrder,
+    Account, AuthorizationStatus, CertificateIdentifier, ChallengeType, Identifier, NewOrder,
 };
 use model::Host;
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
 
 use crate::account::account;
-use crate::busy::Busy;
 use crate::error::OrderError;
 use crate::{Claimed, Client};
 
@@ -74,10 +73,9 @@ async fn ask(
     let old = old.map(|old| CertificateDer::from(old.as_slice()));
     let old = old.as_ref().and_then(|old| CertificateIdentifier::try_from(old).ok());
     if let Some(old) = old {
-        match account.new_order(&new().replaces(old)).await {
-            Err(Error::Unsupported(_) | Error::Api(_)) => {}
-            Err(Error::Other(error)) if !error.is::<Busy>() => {}
-            other => return Ok(other?),
+        match account.new_order(&new().replaces(old)).await.map_err(OrderError::from) {
+            Err(OrderError::Refused(_) | OrderError::Unreachable(_)) => {}
+            other => return other,
         }
     }
     Ok(account.new_order(&new()).await?)
