@@ -22,8 +22,12 @@
     'Int16Array', 'Uint16Array', 'Int32Array', 'Uint32Array', 'BigInt64Array', 'BigUint64Array',
     'Float32Array', 'Float64Array', 'isFinite', 'isNaN', 'decodeURI', 'decodeURIComponent',
     'encodeURI', 'encodeURIComponent', 'escape', 'unescape', 'globalThis'];
+  // What only syntax or a getter leads to.
+  const hidden = [];
   for (const name of ownKeys(globalThis)) {
-    if (!KNOWN.includes(name)) delete globalThis[name];
+    if (KNOWN.includes(name)) continue;
+    hidden.push(globalThis[name]);
+    delete globalThis[name];
   }
 
   // Nothing is made from text.
@@ -203,8 +207,6 @@
   loaded.set('cloudfront', cf);
 
   const WRITABLE = { writable: true, enumerable: true, configurable: true };
-  // What only a getter leads to.
-  const hidden = [];
   // Objects may have properties of their own by names that their frozen prototypes have, too.
   const yielding = (prototype) => {
     for (const name of ownKeys(prototype)) {

@@ -219,7 +219,7 @@ fn compile<'js>(ctx: &Ctx<'js>, code: &str) -> Result<Function<'js>, Failure> {
         failure => failure,
     })?;
     // Code that closes the function around it would run once, instead of once for each call.
-    let written = compiled.get::<_, Function<'js>>("toString");
+    let written = Function::prototype(ctx.clone()).get::<_, Function<'js>>("toString");
     let written = written
         .and_then(|write| write.call::<_, String>((rquickjs::function::This(compiled.clone()),)));
     match written.is_ok_and(|written| ["(", &written, ")"].concat() == text) {

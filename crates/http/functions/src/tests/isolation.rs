@@ -26,6 +26,7 @@ const REACHABLE: &str = "
             new Set().keys(), 'a'.matchAll(/a/g), new Uint8Array(1).keys(), async () => {},
             function* () {}, async function* () {}, thrown(() => atob('*')),
             thrown(() => Uint8Array.fromHex('*')), new TextDecoder(), Buffer.from('a'),
+            thrown(() => { using a = { [Symbol.dispose]() { throw 1; } }; throw 2; }),
         ];
         const modules = ['buffer', 'cloudfront', 'crypto', 'querystring'].map(require);
         return reachable(globalThis, ...modules, ...made.map(Object.getPrototypeOf));
@@ -56,6 +57,19 @@ fn no_setter_of_a_shared_object_keeps_its_value() {
         }}"
     );
     assert_eq!(unhurried(&code), Ok(json!([])));
+}
+
+#[test]
+fn code_cannot_keep_a_closure_by_closing_its_function() {
+    // The function that results claims the text of the whole code as its own.
+    let code = r#"}) && (function own() {
+        const forged = () => () => 'kept';
+        forged.toString = () => `function(__import){'use strict';}) && (${own})() || (function(){`
+            + "\n;return typeof handler==='function'&&handler;}";
+        return forged;
+    })() || (function(){"#;
+    let failure = unhurried(code).unwrap_err().to_string();
+    assert!(failure.contains("more closing brackets"), "{failure}");
 }
 
 #[test]
