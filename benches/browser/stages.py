@@ -41,7 +41,9 @@ PATTERNS = {
 BACKGROUND_FRAME = re.compile(
     r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn|adapters::(upkeep|voters)"
     r"|node::(\w+::)?(allocator|background|news|orders|renewal|routing)|serve::origin::check::"
-    r"|manage::|node::(queries|serving::needs)::"
+    r"|manage::|node::(queries|serving::needs|config::expiring_files)::"
+    r"|(shields|pki::orders|adapters::secrets)::keep"
+    r"|offload::spawn_blocking<alloc::vec::Vec<manage::"
     r"|telemetry::(load::|history::(database::|History::flush))"
     r"|origins::pool::Pool::sweep|background_thread_entry"
     r"|__nptl_deallocate_tsd|__libc_thread_freeres)"
