@@ -32,6 +32,14 @@ AXE = """
     axe.run({ resultTypes: ["violations"] }).then(({ violations }) => arguments[0](
         violations.flatMap((it) => it.nodes.map((at) => [it.id, at.html, at.failureSummary]))));
 """
+# Chromium sends `close` with its next frame, which on a busy machine comes after further input.
+LATE_CLOSE = """
+    addEventListener("close", (event) => {
+        if (!event.isTrusted) return;
+        event.stopImmediatePropagation();
+        setTimeout(() => event.target.dispatchEvent(new Event("close")), 500);
+    }, true);
+"""
 
 
 class Browser:
@@ -42,6 +50,7 @@ class Browser:
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
         self.driver.set_script_timeout(2 * kit.TIMEOUT)
+        self.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": LATE_CLOSE})
         self.axe = next(Path(axe_tools).glob("lib/*/site-packages/*/axe.min.js")).read_text()
         self.screenshots = screenshots
         self.emulate(1280, "light")

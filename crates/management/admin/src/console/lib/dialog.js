@@ -11,23 +11,25 @@ export function confirm({ title, body, action, isDestructive = false, run }) {
   return new Promise((resolve) => {
     const dialog = h("dialog", { "aria-labelledby": "dialog-title" });
     let running = Promise.resolve(null);
-    const agree = async (values) => {
-      running = run(values);
-      await running;
+    // The event `close` comes with the next frame: too late for a caller that resets its form.
+    const close = () => {
+      removeEventListener("hashchange", close);
       dialog.close();
-    };
-    const cancel = button("Cancel", () => dialog.close());
-    cancel.autofocus = true;
-    const content = form(agree, h("h2", { id: "dialog-title" }, title), body);
-    content.append(row(cancel, submit(action, isDestructive ? "danger" : "primary")));
-    const leave = () => dialog.close();
-    addEventListener("hashchange", leave);
-    dialog.onclose = () => {
-      removeEventListener("hashchange", leave);
       dialog.remove();
       // Closing does not take back a request that was sent.
       resolve(running.catch(() => null));
     };
+    const agree = async (values) => {
+      running = run(values);
+      await running;
+      close();
+    };
+    const cancel = button("Cancel", close);
+    cancel.autofocus = true;
+    const content = form(agree, h("h2", { id: "dialog-title" }, title), body);
+    content.append(row(cancel, submit(action, isDestructive ? "danger" : "primary")));
+    addEventListener("hashchange", close);
+    dialog.onclose = close;
     dialog.append(content);
     document.getElementById("main").append(dialog);
     dialog.showModal();
