@@ -97,7 +97,8 @@ async fn a_dry_run_says_what_would_happen_and_writes_nothing() {
         assert_eq!(receipt.receipt, None);
     }
     let clash = run("wiki", distribution("wiki", "blog.example")).await;
-    clash.is_problem(409, "alias-taken", "blog.example belongs to the site blog: remove it there");
+    let words = "the domain blog.example belongs to the site blog: remove it there";
+    clash.is_problem(409, "alias-taken", words);
     let mut misfit = distribution("wiki", "wiki.example");
     misfit["default_cache_behavior"]["target_origin_id"] = "cgi".into();
     let key = "default_cache_behavior.target_origin_id: \"cgi\" is no origin's id";
