@@ -40,9 +40,9 @@ PATTERNS = {
 # Anywhere in a chain: the mesh, tasks that run on a timer, and the end of a thread that was idle.
 BACKGROUND_FRAME = re.compile(
     r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn|adapters::(upkeep|voters)"
-    r"|node::(\w+::)?(allocator|background|news|orders|renewal|routing)|serve::origin::check::"
+    r"|node::(\w+::)?(allocator|background|news|routing)|serve::origin::check::"
     r"|manage::|node::(queries|serving::needs|config::expiring_files)::"
-    r"|(shields|pki::orders|adapters::secrets)::keep"
+    r"|(shields|pki::(orders|renewal)|adapters::secrets)::keep"
     r"|offload::spawn_blocking<alloc::vec::Vec<manage::"
     r"|telemetry::(load::|history::(database::|History::flush))"
     r"|origins::pool::Pool::sweep|background_thread_entry"
