@@ -1,7 +1,7 @@
 //! The latency of misses at two healthy nodes, before and from 15 s after the third has become slow.
 //!
-//! Prints Markdown. `cargo bench -p shoal --bench slow_peers` runs it, for three minutes. The variable
-//! `SHOAL` may name another program.
+//! Prints Markdown. The variable `SHOAL` may name another program. `docs/performance.md` has the
+//! command.
 
 use std::path::Path;
 use std::time::Duration;
