@@ -20,7 +20,7 @@ LONG_LEASE = "--lease=60"
 
 # For `read_code`: an instruction cache of 32 KiB, and costs by address.
 CACHE_OPTIONS = ("--cache-sim=yes", "--I1=32768,8,64", "--dump-instr=yes", "--compress-pos=no")
-# The functions of glibc and jemalloc that return memory. A quote begins the depth of a recursion.
+# The functions of glibc and jemalloc that return memory. A quote begins the list of callers.
 ALLOCATOR = re.compile(r"(_rjem_)?(malloc|mallocx|calloc|realloc|rallocx)('|$)")
 
 # A function, its caller, and so on.
@@ -32,7 +32,6 @@ class CodeProfile:
     # By the file and the address of an instruction.
     executions: Counter[tuple[str, str]]
     cache_misses: Counter[tuple[str, str]]
-    allocations: int
 
 
 def wrapper(file: Path, has_chains: bool) -> tuple[str, ...]:
@@ -96,15 +95,30 @@ def read(profile: Path) -> Counter[Chain]:
     return chains
 
 
+def read_allocations(profile: Path) -> Counter[Chain]:
+    """The calls of the allocator, for each chain of its callers."""
+    names: dict[str, str] = {}
+    allocations: Counter[Chain] = Counter()
+    function = ""
+    with profile.open() as lines:
+        for line in lines:
+            if line.startswith(("fn=", "cfn=")):
+                number, _, name = line.rstrip().partition("=")[2].partition(" ")
+                function = names.setdefault(number, name)
+            elif line.startswith("calls=") and ALLOCATOR.match(function):
+                calls = int(line.removeprefix("calls=").split()[0])
+                allocations[tuple(function.split("'"))] += calls
+    if not allocations:
+        raise SystemExit(f"{profile} has no allocations: the program needs symbols")
+    return allocations
+
+
 def read_code(profile: Path) -> CodeProfile:
     """Of a server that was started with `CACHE_OPTIONS`."""
     executions: Counter[tuple[str, str]] = Counter()
     cache_misses: Counter[tuple[str, str]] = Counter()
-    allocations = 0
-    names: dict[str, str] = {}
     events: list[str] = []
     file = ""
-    function = ""
     with profile.open() as lines:
         for line in lines:
             if line.startswith("0x"):
@@ -117,13 +131,8 @@ def read_code(profile: Path) -> CodeProfile:
                 events = line.split()[1:]
             elif line.startswith("ob="):
                 file = line.split()[0]
-            elif line.startswith(("fn=", "cfn=")):
-                number, _, name = line.rstrip().partition("=")[2].partition(" ")
-                function = names.setdefault(number, name)
             elif line.startswith("calls="):
-                if ALLOCATOR.match(function):
-                    allocations += int(line.removeprefix("calls=").split()[0])
                 next(lines)
-    if not allocations or not cache_misses.total():
-        raise SystemExit(f"{profile} has no allocations or no misses: the program needs symbols")
-    return CodeProfile(executions, cache_misses, allocations)
+    if not cache_misses.total():
+        raise SystemExit(f"{profile} has no misses of the instruction cache")
+    return CodeProfile(executions, cache_misses)

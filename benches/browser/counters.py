@@ -5,8 +5,8 @@ import socket
 import sys
 import tempfile
 import time
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -17,6 +17,7 @@ import http1
 import inputs
 import network
 import servers
+import stages
 import traffic
 import viewers
 from harness.bench import CONFIGS, run
@@ -93,25 +94,37 @@ def miss_allocations(build: Cache, origin: Origin) -> float:
 
 
 def allocations(row: Row, build: Cache, setup: Setup, origin: Origin) -> float:
-    busy, quiet = code_profiles(row, build, setup, origin)
-    return (busy.allocations - quiet.allocations) / PROFILED_REQUESTS
+    """Without those of background tasks, which may run in only one of the two rounds."""
+    with profiles(row, build, setup, origin, has_chains=True) as files:
+        busy, quiet = (
+            stages.of_requests(callgrind.read_allocations(file)).total() for file in files
+        )
+    return (busy - quiet) / PROFILED_REQUESTS
 
 
 def private_cache_misses(build: Cache, origin: Origin) -> float:
     """In the code that at least every second request runs, which leaves out samples and timers."""
-    busy, quiet = code_profiles(NAMED_ROWS["new-private"], build, Setup(), origin)
+    row = NAMED_ROWS["new-private"]
+    with profiles(row, build, Setup(), origin, has_chains=False) as files:
+        busy, quiet = map(callgrind.read_code, files)
     executions = busy.executions - quiet.executions
     usual = [at for at, count in executions.items() if count >= PROFILED_REQUESTS / 2]
     return sum(busy.cache_misses[at] - quiet.cache_misses[at] for at in usual) / PROFILED_REQUESTS
 
 
-def code_profiles(
-    row: Row, build: Cache, setup: Setup, origin: Origin
-) -> tuple[callgrind.CodeProfile, callgrind.CodeProfile]:
-    """Of two rounds that differ only by `PROFILED_REQUESTS`, which are sent one at a time."""
+@contextmanager
+def profiles(
+    row: Row, build: Cache, setup: Setup, origin: Origin, has_chains: bool
+) -> Iterator[list[Path]]:
+    """Of two rounds that differ only by `PROFILED_REQUESTS`, which are sent one at a time.
+
+    They have either the chains of callers, or the misses of the instruction cache.
+    """
     with tempfile.TemporaryDirectory(dir=origin.home) as directory:
         file = Path(directory) / "profile"
-        with servers.start(build, profiled(setup, file, callgrind.CACHE_OPTIONS), origin) as server:
+        wrapper = callgrind.wrapper(file, has_chains)
+        wrapper += () if has_chains else callgrind.CACHE_OPTIONS
+        with servers.start(build, profiled(setup, wrapper), origin) as server:
             viewers.check_stored(row, server, origin)
             send = partial(viewers.send, row, server, origin)
             pair = equally_long(partial(send, PROFILED_REQUESTS + 1), partial(send, 1))
@@ -121,12 +134,11 @@ def code_profiles(
                 time.sleep(START_UP_SECONDS)
                 send(WARM_UP_REQUESTS)
 
-            _, busy, quiet = callgrind.count(server.pids[0], file, [warm_up, *pair])
-        return callgrind.read_code(busy), callgrind.read_code(quiet)
+            _, *files = callgrind.count(server.pids[0], file, [warm_up, *pair])
+        yield files
 
 
-def profiled(setup: Setup, file: Path, options: tuple[str, ...] = ()) -> Setup:
-    wrapper = callgrind.wrapper(file, has_chains=False) + options
+def profiled(setup: Setup, wrapper: tuple[str, ...]) -> Setup:
     return replace(setup, flags=(callgrind.LONG_LEASE,), workers=1, wrapper=wrapper)
 
 
@@ -157,11 +169,12 @@ def compression_instructions(build: Cache, origin: Origin) -> float:
     plain = replace(pages, headers=SESSION | {"accept-encoding": "identity"})
     with tempfile.TemporaryDirectory(dir=origin.home) as directory:
         file = Path(directory) / "profile"
-        with servers.start(build, profiled(Setup(Site("compress")), file), origin) as server:
+        setup = profiled(Setup(Site("compress")), callgrind.wrapper(file, has_chains=False))
+        with servers.start(build, setup, origin) as server:
             sends = [partial(it.measure, server, origin) for it in [compressed, plain]]
             sends[0]()
-            profiles = callgrind.count(server.pids[0], file, equally_long(*sends))
-        more, less = (callgrind.read(it).total() for it in profiles)
+            files = callgrind.count(server.pids[0], file, equally_long(*sends))
+        more, less = (callgrind.read(it).total() for it in files)
     return (more - less) / PROFILED_PAGES / 1e6
 
 

@@ -60,6 +60,11 @@ def split(chains: Counter[Chain]) -> dict[str, Counter[str]]:
     return found
 
 
+def of_requests(chains: Counter[Chain]) -> Counter[Chain]:
+    """Leaves out the background."""
+    return Counter({chain: n for chain, n in chains.items() if stage_of(chain) != BACKGROUND})
+
+
 def stage_of(chain: Chain) -> str:
     if any(map(BACKGROUND_FRAME.match, chain)):
         return BACKGROUND
