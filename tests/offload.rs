@@ -35,7 +35,8 @@ async fn bench(name: &str, arguments: &[&str]) -> anyhow::Result<()> {
     let _turn = stage::turn_alone().await?;
     let mut command = Command::new(format!("{BENCHES}/{name}"));
     // As for the instruction budget, so that both share one build.
-    let output = command.args(arguments).env_remove("CARGO_INCREMENTAL").output().await?;
+    command.env_remove("CARGO_INCREMENTAL").env_remove("CI");
+    let output = command.args(arguments).output().await?;
     let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
     ensure!(output.status.success(), "{out}{err}");
     Ok(())
