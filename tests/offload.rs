@@ -31,10 +31,11 @@ fn outages_do_not_follow_from_a_refill() {
     with_all(&["python3"], async || bench("outages/refill", &[]).await);
 }
 
-async fn bench(name: &str, arguments: &[&str]) -> anyhow::Result<()> {
+/// Runs this program of `benches` alone, and fails with its output.
+pub(crate) async fn bench(name: &str, arguments: &[&str]) -> anyhow::Result<()> {
     let _turn = stage::turn_alone().await?;
     let mut command = Command::new(format!("{BENCHES}/{name}"));
-    // As for the instruction budget, so that both share one build.
+    // With either, Cargo overrides the profile, which changes what the compiler inlines.
     command.env_remove("CARGO_INCREMENTAL").env_remove("CI");
     let output = command.args(arguments).output().await?;
     let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
